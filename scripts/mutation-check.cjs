@@ -113,8 +113,8 @@ const mutations = [
   {
     name: 'bitmap-of-the-peer-not-merged',
     file: 'data/resync/bitmap-exchange.ts',
-    find: 'this.bitmap.setBits(this.slot, from, to);',
-    replace: 'if (to < from) this.bitmap.setBits(this.slot, from, to);',
+    find: '=> bitmap.setBits(slot, from, to),',
+    replace: '=> to < from && bitmap.setBits(slot, from, to),',
   },
   {
     name: 'open-during-a-demotion',

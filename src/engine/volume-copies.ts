@@ -1,9 +1,9 @@
 /** The entry point for a scrub: the disks of one volume on all connected nodes, by the names of their hosts. Ranges are bytes. */
 import { DiskState, Role } from '../control/contract/states';
-import { UUID_FLAG } from '../wire/uuids110';
 import { type ExportedDevice } from './application-io';
 import { knowsBadBlocks } from './data/reads/ask-peer';
 import {
+  type CopyDone,
   findPeerData,
   RangeWatch,
   readOwnCopy,
@@ -14,6 +14,7 @@ import {
   upToDatePeers,
 } from './data/reads/copies';
 import { handleReadError } from './data/reads/read-errors';
+import { takesPieces } from './data/verify/verify-source';
 import { giveBack, pooledMemory } from './disk/buffer-pool';
 import {
   isConnected,
@@ -21,7 +22,6 @@ import {
   isOrBecomesSyncTarget,
   isPausedSync,
   isVerify,
-  peerSays,
 } from './facts/derived';
 import { largestRequest } from './facts/device-limits';
 import { type Device, type PeerDevice, wantsBitmap } from './model/objects';
@@ -35,7 +35,6 @@ interface Range {
 }
 /** By host; undefined: it could not be read. */
 export type Copies = ReadonlyMap<string, Uint8Array | undefined>;
-type CopyDone = (bytes: Uint8Array | undefined) => void;
 
 export interface CopyWatch {
   /** Returns a test, valid for this input, of whether a part has not changed on any disk since the watch began. */
@@ -48,10 +47,6 @@ const inSectors = ({ offset, length }: Range): SectorRange => ({
   sectors: length / 512,
 });
 const nameOf = ({ connection }: PeerDevice): string => connection.name || `node ${connection.peerNodeId}`;
-
-/** False for a kernel module, and for udrbd's first release. */
-const takesPieces = (peer: PeerDevice): boolean =>
-  peer.connection.capabilities.hasBlockIds && peerSays(peer, UUID_FLAG.VERIFIES_PIECES);
 
 /** The algorithm of the digests that the peer can send in place of data; empty: none. */
 function digestOf(peer: PeerDevice): string {

@@ -8,6 +8,7 @@ import {
   type OpenerIdentity,
   type OpenWaiter,
 } from '../application-io';
+import { type Done } from '../disk/disk-batch';
 import { configuredGranularity, logicalBlockSize } from '../facts/device-limits';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
@@ -89,35 +90,24 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     this.device.resource.host.ports.scheduler.soon({ run: call });
   }
 
-  private admit(
-    file: OpenFile,
-    write: boolean,
-    nonBlocking: boolean,
-    done: (error: ErrnoCode) => void,
-  ): void {
+  private admit(file: OpenFile, write: boolean, nonBlocking: boolean, done: Done): void {
     const { device } = this;
     const { resource } = device;
+    const again = (): void => this.admit(file, write, nonBlocking, done);
     const refuse = (error: ErrnoCode): void => this.later(() => done(error));
     if (!write && isUdev(file.identity.command)) return refuse(Errno.EACCES);
     if (resource.now.failIo) return refuse(Errno.ENOTRECOVERABLE);
     if (resource.downInProgress || device.unregistered) return refuse(Errno.EAGAIN);
     if (resource.demotions > 0) {
       // Waits for the demotion: peers may have agreed to it, and a writer would make it fail here (the kernel's open_release lock).
-      return whenState(
-        resource,
-        () => resource.demotions === 0,
-        () => this.admit(file, write, nonBlocking, done),
-      );
+      return whenState(resource, () => resource.demotions === 0, again);
     }
     const already = device.io.openFiles.includes(file);
     const first = device.openCount === 0 || (write && !device.writable);
     if (resource.twopc.remoteActive && resource.now.role !== Role.Primary && first) {
       if (nonBlocking) return refuse(Errno.EAGAIN);
-      this.waitUntil(
-        () => !resource.twopc.remoteActive,
-        (ok) => (ok ? this.admit(file, write, nonBlocking, done) : done(Errno.EAGAIN)),
-      );
-      return;
+      const isOver = (): boolean => !resource.twopc.remoteActive;
+      return this.waitUntil(isOver, (ok) => (ok ? again() : done(Errno.EAGAIN)));
     }
     const undo = this.count(file, write, already);
     this.decide(file, write, nonBlocking, (error) => {
@@ -151,34 +141,21 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     };
   }
 
-  private decide(
-    file: OpenFile,
-    write: boolean,
-    nonBlocking: boolean,
-    done: (error: ErrnoCode) => void,
-  ): void {
+  private decide(file: OpenFile, write: boolean, nonBlocking: boolean, done: Done): void {
     const { device } = this;
     const { resource } = device;
     const finish = (error: ErrnoCode): void => this.later(() => done(error));
     const primary = resource.now.role === Role.Primary;
-    if (write) {
-      if (primary) finish(0);
-      else if (!resource.options.autoPromote) finish(Errno.EROFS);
-      else new AutoPromotion(device, file.identity, nonBlocking, done).attempt();
-      return;
-    }
-    if (!resource.options.autoPromote && !primary) return finish(Errno.EMEDIUMTYPE);
+    if (!primary && !resource.options.autoPromote) return finish(write ? Errno.EROFS : Errno.EMEDIUMTYPE);
+    if (write) return primary ? finish(0) : autoPromote(resource, file.identity, nonBlocking, done);
     const condition = readOnlyCondition(device);
     const mayWait = resource.options.autoPromote && !nonBlocking;
     if (!mayWait || !isTemporary(condition)) return finish(condition);
-    const wait = (): void =>
-      this.waitUntil(
-        () => !isTemporary(readOnlyCondition(device)),
-        () => {
-          const last = readOnlyCondition(device);
-          done(last === Errno.EAGAIN ? Errno.EMEDIUMTYPE : last);
-        },
-      );
+    const giveAnswer = (): void => {
+      const last = readOnlyCondition(device);
+      done(last === Errno.EAGAIN ? Errno.EMEDIUMTYPE : last);
+    };
+    const wait = (): void => this.waitUntil(() => !isTemporary(readOnlyCondition(device)), giveAnswer);
     if (condition === Errno.EMEDIUMTYPE) checkPeers(resource, wait);
     else wait();
   }
@@ -216,7 +193,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     device.writable = false;
     resource.host.notices.deviceChanged(device);
     if (resource.now.failIo && resource.devices.every(({ openCount }) => openCount === 0))
-      stopFailingIo(resource);
+      changeState(resource, { hard: true, tag: 'release' }, () => void (resource.next.failIo = false));
   }
 
   /** Application writes have completed, all barriers are acknowledged, and peers that refused a write are no longer UpToDate. */
@@ -246,12 +223,6 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   }
 }
 
-function stopFailingIo(resource: Resource): void {
-  changeState(resource, { hard: true, tag: 'release' }, () => {
-    resource.next.failIo = false;
-  });
-}
-
 /** `condition` is looked at after each committed change. */
 function waitForState(
   resource: Resource,
@@ -276,49 +247,32 @@ function waitForState(
 }
 
 /** Promotion for an open for writing, within auto-promote-timeout. */
-class AutoPromotion {
-  private readonly deadline: number;
-  constructor(
-    private readonly device: Device,
-    private readonly identity: OpenerIdentity,
-    private readonly once: boolean,
-    private readonly done: (error: ErrnoCode) => void,
-  ) {
-    this.deadline = this.now + device.resource.options.autoPromoteTimeout * 100;
-  }
-  private get now(): number {
-    return this.device.resource.host.ports.scheduler.now();
-  }
-  attempt(): void {
-    const { resource } = this.device;
-    const started = this.now;
-    const tag = `${this.identity.command}:${this.identity.pid} auto-promote`;
-    setRole(resource, Role.Primary, { force: false, tag }, (code) => {
-      if (resource.now.role === Role.Primary) this.done(0);
-      else if (this.once || this.now >= this.deadline) this.fail(code);
-      else this.again(code, started);
-    });
-  }
-  private again(code: number, started: number): void {
-    const { resource } = this.device;
-    const hasData = (): boolean => resource.devices.every(hasUpToDateDisk);
-    const left = this.deadline - this.now;
-    if (code === StateCode.RefusedByPeer) {
-      const pause = this.now - started < RETRY_MILLISECONDS ? RETRY_MILLISECONDS : 0;
-      resource.host.ports.scheduler.after(Math.min(pause, left), { onTimer: () => this.attempt() });
-    } else if (code === StateCode.TwoPrimaries) {
-      const free = (): boolean =>
-        resource.now.role === Role.Primary || (!hasPrimaryPeer(resource) && hasData());
-      waitForState(resource, left, free, (ok) => (ok ? this.attempt() : this.fail(code)));
-    } else if (code === StateCode.NoUpToDateDisk && mayImproveSoon(resource)) {
-      const better = (): boolean => hasData() || !mayImproveSoon(resource);
-      waitForState(resource, left, better, () => (hasData() ? this.attempt() : this.fail(code)));
-    } else this.fail(code);
-  }
-  private fail(code: number): void {
-    const { resource } = this.device;
-    if (resource.now.role === Role.Primary) return this.done(0);
+function autoPromote(resource: Resource, { command, pid }: OpenerIdentity, once: boolean, done: Done): void {
+  const { scheduler } = resource.host.ports;
+  const deadline = scheduler.now() + resource.options.autoPromoteTimeout * 100;
+  const isPrimary = (): boolean => resource.now.role === Role.Primary;
+  const hasData = (): boolean => resource.devices.every(hasUpToDateDisk);
+  const end = (code: number): void => {
+    if (isPrimary()) return done(0);
     logLine(resource, 'info', `Auto-promote failed: ${stateCodeText(code) ?? '?'} (${code})`);
-    this.done(Errno.EROFS);
-  }
+    done(Errno.EROFS);
+  };
+  const attempt = (): void => {
+    const started = scheduler.now();
+    setRole(resource, Role.Primary, { force: false, tag: `${command}:${pid} auto-promote` }, (code) => {
+      const left = deadline - scheduler.now();
+      if (isPrimary() || once || left <= 0) end(code);
+      else if (code === StateCode.RefusedByPeer) {
+        const pause = scheduler.now() - started < RETRY_MILLISECONDS ? RETRY_MILLISECONDS : 0;
+        scheduler.after(Math.min(pause, left), { onTimer: attempt });
+      } else if (code === StateCode.TwoPrimaries) {
+        const free = (): boolean => isPrimary() || (!hasPrimaryPeer(resource) && hasData());
+        waitForState(resource, left, free, (ok) => (ok ? attempt() : end(code)));
+      } else if (code === StateCode.NoUpToDateDisk && mayImproveSoon(resource)) {
+        const better = (): boolean => hasData() || !mayImproveSoon(resource);
+        waitForState(resource, left, better, () => (hasData() ? attempt() : end(code)));
+      } else end(code);
+    });
+  };
+  attempt();
 }

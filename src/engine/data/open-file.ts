@@ -20,87 +20,61 @@ export class OpenFile implements Opener {
   writable = false;
   open = true;
   flushFails = false;
-  readonly since: number;
+  readonly since = this.device.resource.host.ports.scheduler.wallClock();
 
   constructor(
     readonly device: Device,
     readonly identity: OpenerIdentity,
     private readonly owner: OpenFileOwner,
-  ) {
-    this.since = device.resource.host.ports.scheduler.wallClock();
-  }
+  ) {}
 
   read(offset: number, into: Uint8Array, waiter: IoWaiter): void {
-    const io = this.begin(offset, into.length, waiter, true);
-    if (io === undefined) return;
     const { device } = this;
+    const io = new AppIo(device, waiter);
+    if (!this.isValid(offset, into.length, true)) return io.fail(Errno.EIO);
     const most = largestRequest(device);
     for (let at = 0; at < into.length; at += most) {
       const part = into.length <= most ? into : into.subarray(at, at + most);
-      inTurn(
-        new ReadRequest(localReadDone, device, (offset + at) / 512, part.length / 512, part, io.add()),
-        startRead,
-      );
+      const sector = (offset + at) / 512;
+      inTurn(new ReadRequest(localReadDone, device, sector, part.length / 512, part, io.add()), startRead);
     }
     io.started();
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: IoWaiter): void {
-    const io = this.beginWrite(offset, from.length, waiter, true);
-    if (io === undefined) return;
-    const most = largestRequest(this.device);
-    for (let at = 0; at < from.length; at += most) {
-      const data = from.length <= most ? from : from.subarray(at, at + most);
-      this.submit('write', offset + at, data.length, io, data, fua, false);
-    }
-    io.started();
+    this.change('write', offset, from.length, from, fua, false, waiter);
   }
   discard(offset: number, length: number, waiter: IoWaiter): void {
-    this.withoutData('discard', offset, length, true, waiter);
+    this.change('discard', offset, length, NO_DATA, false, true, waiter);
   }
   zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: IoWaiter): void {
-    this.withoutData('zero-out', offset, length, mayUnmap, waiter);
+    this.change('zero-out', offset, length, NO_DATA, false, mayUnmap, waiter);
   }
-  private withoutData(
+  private change(
     operation: WriteOperation,
     offset: number,
     length: number,
-    mayUnmap: boolean,
-    waiter: IoWaiter,
-  ): void {
-    const io = this.beginWrite(offset, length, waiter, false);
-    if (io === undefined) return;
-    // Sizes are whole sectors; what does not fill one at the ends stays as it is for a discard.
-    const first = operation === 'discard' ? Math.ceil(offset / 512) * 512 : offset;
-    const end = operation === 'discard' ? Math.floor((offset + length) / 512) * 512 : offset + length;
-    const most = largestDiscard(this.device);
-    for (let at = first; at < end; at += most)
-      this.submit(operation, at, Math.min(most, end - at), io, NO_DATA, false, mayUnmap);
-    io.started();
-  }
-  private submit(
-    operation: WriteOperation,
-    offset: number,
-    length: number,
-    io: AppIo,
     data: Uint8Array,
     fua: boolean,
     mayUnmap: boolean,
+    waiter: IoWaiter,
   ): void {
-    const sector = offset / 512;
-    inTurn(
-      new WriteRequest(
-        writeFlow,
-        this.device,
-        operation,
-        sector,
-        length / 512,
-        io.add(),
-        data,
-        fua,
-        mayUnmap,
-      ),
-      startWrite,
-    );
+    const { device } = this;
+    const io = new AppIo(device, waiter);
+    if (!this.writable) return io.fail(Errno.EROFS);
+    if (!this.isValid(offset, length, operation === 'write')) return io.fail(Errno.EIO);
+    // Sizes are whole sectors; what does not fill one at the ends stays as it is for a discard.
+    const first = operation === 'discard' ? Math.ceil(offset / 512) * 512 : offset;
+    const end = operation === 'discard' ? Math.floor((offset + length) / 512) * 512 : offset + length;
+    const most = operation === 'write' ? largestRequest(device) : largestDiscard(device);
+    for (let at = first; at < end; at += most) {
+      const part = data.length <= most ? data : data.subarray(at - offset, at - offset + most);
+      const sectors = Math.min(most, end - at) / 512;
+      inTurn(
+        new WriteRequest(writeFlow, device, operation, at / 512, sectors, io.add(), part, fua, mayUnmap),
+        startWrite,
+      );
+    }
+    io.started();
   }
 
   flush(waiter: IoWaiter): void {
@@ -123,28 +97,14 @@ export class OpenFile implements Opener {
     this.owner.closed(this);
   }
 
-  private begin(offset: number, length: number, waiter: IoWaiter, aligned: boolean): AppIo | undefined {
-    const { device } = this;
-    const block = device.options.blockSize;
-    const io = new AppIo(device, waiter);
-    const bad = aligned && (offset % block !== 0 || length % block !== 0);
-    if (bad || offset < 0 || offset + length > device.size * 512 || !this.open) {
-      io.fail(Errno.EIO);
-      return undefined;
-    }
-    return io;
-  }
-  private beginWrite(offset: number, length: number, waiter: IoWaiter, aligned: boolean): AppIo | undefined {
-    if (this.writable) return this.begin(offset, length, waiter, aligned);
-    new AppIo(this.device, waiter).fail(Errno.EROFS);
-    return undefined;
+  private isValid(offset: number, length: number, aligned: boolean): boolean {
+    const { options, size } = this.device;
+    if (aligned && (offset % options.blockSize !== 0 || length % options.blockSize !== 0)) return false;
+    return this.open && offset >= 0 && offset + length <= size * 512;
   }
 }
 
-function inTurn<Request extends { readonly device: Device }>(
-  request: Request,
-  start: (request: Request) => void,
-): void {
+function inTurn<R extends ReadRequest | WriteRequest>(request: R, start: (request: R) => void): void {
   const { device } = request;
   if (device.io.depth.tryEnter(device.resource.options.maxIoDepth)) start(request);
   else device.io.depth.wait({ run: () => start(request) });
@@ -177,7 +137,6 @@ class AppIo implements IoWaiter, Task {
     this.device.resource.host.ports.scheduler.soon(this);
   }
   run(): void {
-    this.waitingFor = 1;
     this.partDone(this.error);
   }
   onIoDone(error: ErrnoCode): void {

@@ -22,10 +22,12 @@ import {
   type VolumeHandler,
 } from '../model/packet-handler';
 import { type PeerFault, peerFault } from '../model/peer-fault';
+import { type ResyncRequest } from '../model/resync-run';
 import { NO_DATA } from '../model/write-request';
 import { peersInSync } from '../out-of-sync/peers-in-sync';
 import { setBitsByPeer } from '../out-of-sync/set-bits';
-import { ackFlagsOf, integrityDigest, sendBlockAck } from '../send/packet-sender';
+import { ackFlagsOf, integrityDigest } from '../send/packet-sender';
+import { type BlockFields, sendAck, SYNCER_ID } from './block-packets';
 import { readAnswered } from './reads/ask-peer';
 import { type ReadPurpose, serveNextData, serveRead } from './reads/peer-read';
 import { readRefused } from './reads/read-request';
@@ -53,7 +55,6 @@ import { noteWriteWithoutUs } from '../send/transfer-log';
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
 type VolumeRow = readonly [PacketName, VolumeHandler];
-type ConnectionRow = readonly [PacketName, ConnectionHandler];
 const badNumber = (on: PeerDevice, name: PacketName): PeerFault =>
   peerFault(on, 'malformed', `error receiving ${name}: bad sector`);
 
@@ -110,22 +111,17 @@ const handleWriteSame = onVolume('P_WSAME', (peerDevice, packet) => {
   return receiveWrite(peerDevice, { ...range, operation: 'write', data });
 });
 
+const unknownRead = (on: PeerDevice, sector: number): PeerFault =>
+  unknownRequest(on, `failed to find request, sector ${sector}s`);
+
 const handleDataReply = onVolume('P_DATA_REPLY', (peerDevice, packet) => {
-  const { sector, idHigh, idLow } = packet;
   const data = checkedData(peerDevice, packet.data);
   if (isFault(data)) return data;
-  if (readAnswered(peerDevice, idHigh, idLow, sector, data)) return 'ok';
-  return unknownRequest(peerDevice, `failed to find request, sector ${sector}s`);
+  return readAnswered(peerDevice, packet, data) ? 'ok' : unknownRead(peerDevice, packet.sector);
 });
 
 // --- requests of the peer
 
-interface BlockFields {
-  readonly sector: number;
-  readonly idHigh: number;
-  readonly idLow: number;
-  readonly size: number;
-}
 interface RequestFields extends BlockFields {
   readonly dagtag?: number;
   readonly dagtagNodeId?: number;
@@ -137,110 +133,75 @@ function serve(
   purpose: ReadPurpose,
   thin = false,
 ): HandlerResult {
-  const { sector, size, idHigh, idLow } = packet;
+  const { sector, size, idHigh, idLow, dagtag = 0, dagtagNodeId = 0 } = packet;
   const { device, resource } = peerDevice;
-  const isValid =
-    size > 0 &&
-    size % 512 === 0 &&
-    size <= (thin && knowsHoles(peerDevice) ? MOST_HOLE_BLOCKS * 4096 : 1 << 20);
-  const isBeyond = sector + size / 512 > device.size;
+  const most = thin && knowsHoles(peerDevice) ? MOST_HOLE_BLOCKS * 4096 : 1 << 20;
+  const digest = packet.digest?.slice();
+  const block = { purpose, sector, sectors: size / 512, idHigh, idLow, dagtag, dagtagNodeId, digest, thin };
+  const isValid = size > 0 && size % 512 === 0 && size <= most;
+  const isBeyond = sector + block.sectors > device.size;
+  if (isValid && !isBeyond) serveRead(peerDevice, block);
   // The peer has committed a resize before us; it will ask again.
-  if (isValid && isBeyond && purpose === 'resync' && resource.twopc.remote !== undefined) {
-    sendBlockAck(peerDevice, 'P_RS_CANCEL', sector, idHigh, idLow, size);
-    return 'ok';
-  }
-  if (!isValid || isBeyond)
-    return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
-  serveRead(peerDevice, {
-    purpose,
-    sector,
-    sectors: size / 512,
-    idHigh,
-    idLow,
-    dagtag: packet.dagtag ?? 0,
-    dagtagNodeId: packet.dagtagNodeId ?? 0,
-    digest: packet.digest?.slice(),
-    thin,
-  });
+  else if (isValid && purpose === 'resync' && resource.twopc.remote !== undefined)
+    sendAck(peerDevice, 'P_RS_CANCEL', block);
+  else return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
   return 'ok';
 }
-const serveRows: readonly VolumeRow[] = [
-  onVolume('P_DATA_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'application')),
-  onVolume('P_COPY_REQUEST', (peerDevice, packet) => {
-    if (packet.wanted !== COPY.NEXT_DATA)
-      return serve(peerDevice, packet, packet.wanted === COPY.TARGET_DATA ? 'target-copy' : 'copy');
-    serveNextData(peerDevice, packet.sector, packet.idHigh, packet.idLow);
-    return 'ok';
-  }),
-  onVolume('P_RS_DATA_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
-  onVolume('P_RS_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
-  onVolume('P_RS_THIN_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync', true)),
-  onVolume('P_RS_THIN_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync', true)),
-  onVolume('P_CSUM_RS_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
-  onVolume('P_RS_CSUM_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
-  onVolume('P_OV_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'verify')),
-  onVolume('P_OV_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'verify')),
-];
+const handleCopyRequest = onVolume('P_COPY_REQUEST', (peerDevice, packet) => {
+  if (packet.wanted !== COPY.NEXT_DATA)
+    return serve(peerDevice, packet, packet.wanted === COPY.TARGET_DATA ? 'target-copy' : 'copy');
+  serveNextData(peerDevice, { ...packet, sectors: 1 });
+  return 'ok';
+});
 
 // --- answers to our requests
 
-const unexpected = (peerDevice: PeerDevice, sector: number, bytes: number): PeerFault =>
-  unknownRequest(peerDevice, `Unexpected resync reply at ${sector}+${bytes / 512}`);
+const unexpected = (peerDevice: PeerDevice, { sector, size }: BlockFields): PeerFault =>
+  unknownRequest(peerDevice, `Unexpected resync reply at ${sector}+${size / 512}`);
 
+function resyncReply(
+  from: PeerDevice,
+  reply: BlockFields,
+  act: (request: ResyncRequest) => void,
+): HandlerResult {
+  const request = findRequest(from, reply);
+  if (request === undefined) return unexpected(from, reply);
+  act(request);
+  return 'ok';
+}
 const handleResyncData = onVolume('P_RS_DATA_REPLY', (peerDevice, packet) => {
   const { sector, idHigh, idLow } = packet;
   const data = checkedData(peerDevice, packet.data, sector);
   if (isFault(data)) return data;
-  const request = findRequest(peerDevice, sector, data.length, idHigh, idLow);
-  if (request === undefined) return unexpected(peerDevice, sector, data.length);
-  resyncDataArrived(request, data);
-  return 'ok';
+  const reply = { sector, size: data.length, idHigh, idLow };
+  return resyncReply(peerDevice, reply, (request) => resyncDataArrived(request, data));
 });
 
-/** The source has nothing but zeros there. */
-function resyncDeallocated(
-  peerDevice: PeerDevice,
-  sector: number,
-  size: number,
-  idHigh: number,
-  idLow: number,
-  holeBehind = 0,
-): HandlerResult {
-  const request = findRequest(peerDevice, sector, size, idHigh, idLow);
-  if (request === undefined) return unexpected(peerDevice, sector, size);
-  resyncZerosArrived(request, holeBehind);
+/** Without `digest`, the peer has refused the request. */
+function verifyReply(peerDevice: PeerDevice, reply: BlockFields, digest?: Uint8Array): HandlerResult {
+  const block = verifyRequestsOf(peerDevice).find(reply);
+  if (block === undefined) return unexpected(peerDevice, reply);
+  const run = verifySourceOf(peerDevice);
+  if (block === 'abandoned' || run === undefined) return 'ok';
+  if (digest === undefined) run.refused(block);
+  else run.digestArrived(block, digest.slice());
   return 'ok';
 }
-
-function resyncAnswer(
+const resyncAnswer = (
   name: 'P_RS_IS_IN_SYNC' | 'P_NEG_RS_DREPLY' | 'P_RS_CANCEL' | 'P_RS_CANCEL_AHEAD' | 'P_RS_BAD_BLOCK',
-  act: typeof resyncBlockEqual,
-): VolumeRow {
-  return onVolume(name, (peerDevice, packet) => {
-    const { sector, size, idHigh, idLow } = packet;
-    const request = findRequest(peerDevice, sector, size, idHigh, idLow);
-    if (request) {
-      act(request);
-      return 'ok';
-    }
-    if (readRefused(peerDevice, idHigh, idLow, sector)) return 'ok';
-    const block = verifyRequestsOf(peerDevice).find(sector, size, idHigh, idLow);
-    if (block === undefined) return unexpected(peerDevice, sector, size);
-    if (block !== 'abandoned') verifySourceOf(peerDevice)?.refused(block);
+  act: (request: ResyncRequest) => void,
+): VolumeRow =>
+  onVolume(name, (peerDevice, packet) => {
+    const request = findRequest(peerDevice, packet);
+    if (request === undefined)
+      return readRefused(peerDevice, packet) ? 'ok' : verifyReply(peerDevice, packet);
+    act(request);
     return 'ok';
   });
-}
-
-function verifyDigest(name: 'P_OV_REPLY' | 'P_OV_DAGTAG_REPLY'): VolumeRow {
-  return onVolume(name, (peerDevice, packet) => {
-    const { sector, size, idHigh, idLow, digest } = packet;
-    if (readAnswered(peerDevice, idHigh, idLow, sector, digest)) return 'ok';
-    const block = verifyRequestsOf(peerDevice).find(sector, size, idHigh, idLow);
-    if (block === undefined) return unexpected(peerDevice, sector, size);
-    if (block !== 'abandoned') verifySourceOf(peerDevice)?.digestArrived(block, digest.slice());
-    return 'ok';
-  });
-}
+const verifyDigest = (name: 'P_OV_REPLY' | 'P_OV_DAGTAG_REPLY'): VolumeRow =>
+  onVolume(name, (peerDevice, packet) =>
+    readAnswered(peerDevice, packet, packet.digest) ? 'ok' : verifyReply(peerDevice, packet, packet.digest),
+  );
 const verdictOf = (result: number, different: number, same: number): VerifyResult =>
   result === different ? 'different' : result === same ? 'same' : 'skip';
 
@@ -272,19 +233,31 @@ const writeAckRow = (name: PacketName, verdict: PeerVerdict): VolumeRow => [
 const isSyncer = ({ idHigh, idLow }: BlockFields): boolean =>
   idHigh === ID_SYNCER_HALF && idLow === ID_SYNCER_HALF;
 const resyncAck = (peerDevice: PeerDevice, packet: BlockFields, ok: boolean): HandlerResult =>
-  resyncAcked(peerDevice, packet.sector, packet.size, ok)
-    ? 'ok'
-    : unexpected(peerDevice, packet.sector, packet.size);
+  resyncAcked(peerDevice, packet.sector, packet.size, ok) ? 'ok' : unexpected(peerDevice, packet);
 const sendsIds = ({ connection }: PeerDevice): boolean => connection.capabilities.hasBlockIds;
 
 const readRefusal = (name: 'P_NEG_DREPLY' | 'P_BAD_BLOCK'): VolumeRow =>
-  onVolume(name, (peerDevice, { idHigh, idLow, sector }) =>
-    readRefused(peerDevice, idHigh, idLow, sector, name === 'P_BAD_BLOCK')
-      ? 'ok'
-      : unknownRequest(peerDevice, `failed to find request, sector ${sector}s`),
+  onVolume(name, (peerDevice, packet) =>
+    readRefused(peerDevice, packet, name === 'P_BAD_BLOCK') ? 'ok' : unknownRead(peerDevice, packet.sector),
   );
 
-const ackRows: readonly VolumeRow[] = [
+/** Packets that name a volume. */
+export const dataVolumeHandlers: ReadonlyMap<PacketName, VolumeHandler> = new Map([
+  handleData,
+  handleTrim,
+  handleZeroes,
+  handleWriteSame,
+  handleDataReply,
+  handleCopyRequest,
+  onVolume('P_DATA_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'application')),
+  onVolume('P_RS_DATA_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
+  onVolume('P_RS_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
+  onVolume('P_RS_THIN_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync', true)),
+  onVolume('P_RS_THIN_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync', true)),
+  onVolume('P_CSUM_RS_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
+  onVolume('P_RS_CSUM_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'resync')),
+  onVolume('P_OV_REQUEST', (peerDevice, packet) => serve(peerDevice, packet, 'verify')),
+  onVolume('P_OV_DAGTAG_REQ', (peerDevice, packet) => serve(peerDevice, packet, 'verify')),
   writeAckRow('P_RECV_ACK', 'received'),
   writeAckRow('P_WRITE_ACK', 'written'),
   writeAckRow('P_WRITE_ACK_IN_SYNC', 'in-sync'),
@@ -301,23 +274,13 @@ const ackRows: readonly VolumeRow[] = [
   onVolume('P_RS_NEG_ACK', (peerDevice, packet) => resyncAck(peerDevice, packet, false)),
   readRefusal('P_NEG_DREPLY'),
   readRefusal('P_BAD_BLOCK'),
-];
-
-const volumeRows: readonly VolumeRow[] = [
-  handleData,
-  handleTrim,
-  handleZeroes,
-  handleWriteSame,
-  handleDataReply,
   handleResyncData,
   onVolume('P_RS_DEALLOCATED', (peerDevice, { sector, size }) =>
-    resyncDeallocated(peerDevice, sector, size, ID_SYNCER_HALF, ID_SYNCER_HALF),
+    resyncReply(peerDevice, { sector, size, ...SYNCER_ID }, (request) => resyncZerosArrived(request, 0)),
   ),
-  onVolume('P_RS_DEALLOCATED_ID', (peerDevice, { sector, size, idHigh, idLow, sequence }) =>
-    resyncDeallocated(peerDevice, sector, size, idHigh, idLow, sequence),
+  onVolume('P_RS_DEALLOCATED_ID', (peerDevice, packet) =>
+    resyncReply(peerDevice, packet, (request) => resyncZerosArrived(request, packet.sequence)),
   ),
-  ...serveRows,
-  ...ackRows,
   resyncAnswer('P_RS_IS_IN_SYNC', resyncBlockEqual),
   resyncAnswer('P_NEG_RS_DREPLY', resyncBlockFailed),
   resyncAnswer('P_RS_BAD_BLOCK', resyncBlockBad),
@@ -328,14 +291,10 @@ const volumeRows: readonly VolumeRow[] = [
   onVolume('P_OV_RESULT', (peerDevice, { sector, size, idLow }) =>
     verifyResult(peerDevice, sector, size, verdictOf(idLow, OV_RESULT_ID.OUT_OF_SYNC, OV_RESULT_ID.IN_SYNC)),
   ),
-  onVolume('P_OV_RESULT_ID', (peerDevice, { sector, size, result }) =>
-    verifyResult(
-      peerDevice,
-      sector,
-      size,
-      result === OV_RESULT.CLOSER ? 'closer' : verdictOf(result, OV_RESULT.OUT_OF_SYNC, OV_RESULT.IN_SYNC),
-    ),
-  ),
+  onVolume('P_OV_RESULT_ID', (peerDevice, { sector, size, result }) => {
+    const verdict = verdictOf(result, OV_RESULT.OUT_OF_SYNC, OV_RESULT.IN_SYNC);
+    return verifyResult(peerDevice, sector, size, result === OV_RESULT.CLOSER ? 'closer' : verdict);
+  }),
   onVolume('P_BITMAP', receiveBitmapPiece),
   onVolume('P_COMPRESSED_BITMAP', receiveBitmapPiece),
   onVolume('P_OUT_OF_SYNC', (peerDevice, { sector, size }) => {
@@ -352,10 +311,10 @@ const volumeRows: readonly VolumeRow[] = [
     peersInSync(peerDevice, mask, { sector, sectors: size / 512 }, asOf);
     return 'ok';
   }),
-];
+]);
 
-/** These arrive every few writes, so they are decoded by hand. */
-const hotConnectionRows: readonly ConnectionRow[] = [
+/** Packets of the whole connection. The first three arrive every few writes, so they are decoded by hand. */
+export const dataConnectionHandlers: ReadonlyMap<PacketName, ConnectionHandler> = new Map([
   [
     'P_BARRIER',
     (connection, { view, payloadAt }) => {
@@ -379,10 +338,6 @@ const hotConnectionRows: readonly ConnectionRow[] = [
         : peerFault(connection, 'wrong-confirmation', `peer request with dagtag ${dagtag} not found`);
     },
   ],
-];
-
-const connectionRows: readonly ConnectionRow[] = [
-  ...hotConnectionRows,
   onConnection('P_CONFIRM_STABLE', (connection, packet) => {
     const { writes } = connection.resource.io;
     const oldest = writes.find(packet.oldestHigh, packet.oldestLow);
@@ -408,9 +363,4 @@ const connectionRows: readonly ConnectionRow[] = [
     return 'ok';
   }),
   onConnection('P_UNPLUG_REMOTE', () => 'ok'),
-];
-
-/** Packets that name a volume. */
-export const dataVolumeHandlers: ReadonlyMap<PacketName, VolumeHandler> = new Map(volumeRows);
-/** Packets of the whole connection. */
-export const dataConnectionHandlers: ReadonlyMap<PacketName, ConnectionHandler> = new Map(connectionRows);
+]);

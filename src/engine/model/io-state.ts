@@ -280,7 +280,7 @@ export interface PeerWrite extends SectorRange {
   readonly dagtag: number;
   readonly finished: boolean;
   readonly holdsExtents: boolean;
-  release(): void;
+  retryAfterConflict(): void;
   cancel(): void;
   readonly isLost: boolean;
   revokeIfLost(): void;

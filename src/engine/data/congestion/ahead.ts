@@ -2,19 +2,22 @@
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isSyncSource, peerSays, resyncSuspended } from '../../facts/derived';
-import { type Connection, type PeerDevice, type Resource, type ResyncDecision } from '../../model/objects';
+import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { noteReplicationStopped, renewDecision } from '../../out-of-sync/peer-data';
 import { announceAllBits } from '../../out-of-sync/set-bits';
-import { type TimerWaiter } from '../../ports';
 import { noteReportedReplication } from '../../state/peer-reports';
 import { afterDeferred, changeState } from '../../state/transaction';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
 import { holdRequests } from '../writes/drain-writes';
-import { isTimeToCatchUp, LOOK_INTERVAL } from './catch-up-policy';
 
 /** Congestion within this many milliseconds of leaving Ahead is a relapse, unless that resync has ended and the writer had paused. */
 const RELAPSE_WITHIN = 60_000;
+/** Milliseconds between two checks, and so the shortest stay in Ahead. */
+const LOOK_INTERVAL = 1000;
+/** The link's rate may have been measured during a stall, so after this many milliseconds the resync is tried at any write rate. */
+const FIRST_PATIENCE = 60_000;
+const MOST_PATIENCE = 30 * 60_000;
 
 /** All volumes of a connection go Ahead together, so that the peer keeps them all at one point in time. */
 export function pullAhead(connection: Connection, volumes: readonly PeerDevice[], edit: () => void): void {
@@ -29,7 +32,7 @@ export function pullAhead(connection: Connection, volumes: readonly PeerDevice[]
     noteReportedReplication(peerDevice, ReplicationState.Established);
   }
   afterDeferred(resource, () => unannounced.filter(isAhead).forEach(announceAllBits));
-  new AheadWatch(connection, volumes).lookLater();
+  watchAhead(connection, volumes);
 }
 
 /** Writes wait until the peer has been sent the new state, which it needs to interpret them. */
@@ -42,43 +45,37 @@ function changeInOrder(resource: Resource, tag: string, edit: () => void): void 
 const isAhead = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Ahead;
 
 /** Polls whether to leave Ahead. The kernel module checks only when a write ends, and stays Ahead if the writer stops too early. */
-class AheadWatch implements TimerWaiter {
-  private readonly since: number;
-  /** Position in the stream of writes, and the sectors that the peer had yet to confirm there. */
-  private readonly dagtag: number;
-  private readonly backlog: number;
-  private readonly decisions: readonly (ResyncDecision | undefined)[];
-  private lookedAt: { readonly time: number; readonly dagtag: number };
-
-  constructor(
-    private readonly connection: Connection,
-    private readonly volumes: readonly PeerDevice[],
-  ) {
-    const { resource, io } = connection;
-    this.since = resource.host.ports.scheduler.now();
-    this.dagtag = resource.dagtag;
-    this.backlog = io.sentWrites.unconfirmedSectors;
-    this.decisions = volumes.map(({ decision }) => decision);
-    this.lookedAt = { time: this.since, dagtag: this.dagtag };
-  }
-  lookLater(): void {
-    this.connection.resource.host.ports.scheduler.after(LOOK_INTERVAL, this);
-  }
-  onTimer(): void {
-    const { connection } = this;
-    const { resource, io, options } = connection;
-    const waiting = this.volumes.filter((one, i) => isAhead(one) && one.decision === this.decisions[i]);
+function watchAhead(connection: Connection, volumes: readonly PeerDevice[]): void {
+  const { resource, io } = connection;
+  const { scheduler } = resource.host.ports;
+  const start = { time: scheduler.now(), dagtag: resource.dagtag };
+  const backlog = io.sentWrites.unconfirmedSectors;
+  const decisions = volumes.map(({ decision }) => decision);
+  let last = start;
+  const onTimer = (): void => {
+    const waiting = volumes.filter((one, i) => isAhead(one) && one.decision === decisions[i]);
     if (waiting.length === 0) return;
-    const time = resource.host.ports.scheduler.now();
-    const writeRate = (resource.dagtag - this.lookedAt.dagtag) / Math.max(1, time - this.lookedAt.time);
-    this.lookedAt = { time, dagtag: resource.dagtag };
-    this.lookLater();
-    if ((io.sentWrites.first()?.dagtag ?? Infinity) <= this.dagtag) return;
-    const linkRate = this.backlog / Math.max(1, io.confirmedAt - this.since);
-    const facts = { elapsed: time - this.since, writeRate, linkRate, relapses: io.relapses };
-    if (options.onCongestion !== 'pull-ahead' || isTimeToCatchUp(facts))
+    const time = scheduler.now();
+    const writeRate = (resource.dagtag - last.dagtag) / Math.max(1, time - last.time);
+    last = { time, dagtag: resource.dagtag };
+    scheduler.after(LOOK_INTERVAL, { onTimer });
+    if ((io.sentWrites.first()?.dagtag ?? Infinity) <= start.dagtag) return;
+    const linkRate = backlog / Math.max(1, io.confirmedAt - start.time);
+    if (isTimeToCatchUp(connection, time - start.time, writeRate, linkRate))
       for (const peerDevice of waiting) if (isReady(peerDevice)) catchUp(peerDevice, writeRate === 0);
-  }
+  };
+  scheduler.after(LOOK_INTERVAL, { onTimer });
+}
+
+/**
+ * The kernel module starts the resync one second after the queue has drained; a writer that is still too fast then sends it Ahead again,
+ * forever, with an Inconsistent peer. Here the peer keeps its consistent, older data until the writer is slow enough for the resync to have
+ * a chance. Each relapse halves the write rate that is accepted, and doubles the patience. Rates are sectors per millisecond.
+ */
+function isTimeToCatchUp(to: Connection, elapsed: number, writeRate: number, linkRate: number): boolean {
+  if (to.options.onCongestion !== 'pull-ahead') return true;
+  const caution = 2 ** Math.min(to.io.relapses, 5);
+  return writeRate * caution <= linkRate / 2 || elapsed >= Math.min(FIRST_PATIENCE * caution, MOST_PATIENCE);
 }
 
 export const isCommitting = ({ twopc }: Resource): boolean => twopc.local !== undefined || twopc.remoteActive;

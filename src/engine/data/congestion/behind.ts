@@ -40,21 +40,12 @@ export function catchUpFromBehind(
   const becomeTarget = step(() => {
     adoptUuid();
     const isBehind = repl === ReplicationState.Behind;
-    changeState(
-      resource,
-      { hard: true, verbose: true, tag: isBehind ? 'resync-after-behind' : 'peer-sync-uuid' },
-      () => {
-        device.next.disk = DiskState.Inconsistent;
-      },
-    );
-    changeState(
-      resource,
-      { hard: true, verbose: true, tag: isBehind ? 'postponed-resync' : 'peer-sync-uuid' },
-      () => {
-        peerDevice.next.repl = ReplicationState.SyncTarget;
-        peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
-      },
-    );
+    const how = (tag: string) => ({ hard: true, verbose: true, tag: isBehind ? tag : 'peer-sync-uuid' });
+    changeState(resource, how('resync-after-behind'), () => void (device.next.disk = DiskState.Inconsistent));
+    changeState(resource, how('postponed-resync'), () => {
+      peerDevice.next.repl = ReplicationState.SyncTarget;
+      peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
+    });
     afterDeferred(resource, () => syncMetadata(device, () => done()));
   });
   awaitOldWrites();

@@ -1,6 +1,8 @@
 /** What an error of the local disk does (engine.md 9.3). */
 import { type DeviceRefusal } from '../../../control/contract/refusals';
 import { DiskState } from '../../../control/contract/states';
+import { type BackingDevice } from '../../disk/backing-device';
+import { type Done } from '../../disk/disk-batch';
 import { type Patience } from '../../disk/disk-watch';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
@@ -40,6 +42,16 @@ export const flushUnsupported = (error: ErrnoCode): boolean =>
  */
 export function handleFlushError(device: Device, error: ErrnoCode): void {
   if (error !== 0 && !flushUnsupported(error)) handleDiskError(device, 'one_flush_endio', 'meta-data');
+}
+
+export function flushData(device: Device, backing: BackingDevice, done: Done): void {
+  const onDiskDone: Done = (error) => {
+    handleFlushError(device, error);
+    done(error);
+    backing.release();
+  };
+  backing.hold();
+  backing.dataDisk.flush({ onDiskDone });
 }
 
 /** Milliseconds that a disk request may delay a forced detach, or `down`. Abandoning it has the cost of a crash. */

@@ -6,6 +6,7 @@ import { type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
 import { without } from '../../model/sector-range';
 import { type ErrnoCode } from '../../ports';
+import { type BlockFields } from '../block-packets';
 import { watchRequests } from '../writes/request-timer';
 
 export const knowsBadBlocks = (peerDevice: PeerDevice): boolean =>
@@ -35,21 +36,21 @@ export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
 }
 export function leavePeer(request: ReadRequest): void {
   request.device.resource.io.reads.remove(request);
-  if (request.peerDevice) request.peerDevice.io.countPending(-1);
+  request.peerDevice?.io.countPending(-1);
   request.peerDevice = undefined;
 }
 
-/** P_DATA_REPLY without its digest, or the digest of P_OV_REPLY. False: it answers no request. */
-export function readAnswered(
-  peerDevice: PeerDevice,
-  idHigh: number,
-  idLow: number,
-  sector: number,
-  data: Uint8Array,
-): boolean {
+type Reply = Omit<BlockFields, 'size'>;
+
+export function findRead(peerDevice: PeerDevice, { sector, idHigh, idLow }: Reply): ReadRequest | undefined {
   const request = peerDevice.resource.io.reads.find(idHigh, idLow);
-  if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
-  if (data.length !== request.into.length) return false;
+  return request?.peerDevice === peerDevice && request.sector === sector ? request : undefined;
+}
+
+/** P_DATA_REPLY without its digest, or the digest of P_OV_REPLY. False: it answers no request. */
+export function readAnswered(peerDevice: PeerDevice, reply: Reply, data: Uint8Array): boolean {
+  const request = findRead(peerDevice, reply);
+  if (request?.into.length !== data.length) return false;
   request.into.set(data);
   if (data.length === request.sectors * 512) peerDevice.io.countReceived(request.sectors);
   const { io } = request.device;

@@ -19,7 +19,7 @@ import { writeLocally } from '../disk/local-write';
 import { askPeer, knowsBadBlocks } from './ask-peer';
 
 /** `bytes` is undefined if the copy could not be read. */
-type CopyDone = (bytes: Uint8Array | undefined) => void;
+export type CopyDone = (bytes: Uint8Array | undefined) => void;
 
 export const upToDateBacking = ({ now, backing }: Device): BackingDevice | undefined =>
   now.disk === DiskState.UpToDate ? backing : undefined;
@@ -47,8 +47,7 @@ function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolea
 }
 /** The peers that our disk can be repaired from: in `range`, or else in some block. */
 export function peersWithCopy(device: Device, range?: SectorRange): PeerDevice[] {
-  const upToDate = upToDatePeers(device);
-  return [...upToDate, ...device.peerDevices.filter((peer) => targetHasCopy(peer, range))];
+  return [...upToDatePeers(device), ...device.peerDevices.filter((peer) => targetHasCopy(peer, range))];
 }
 
 export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8Array, done: CopyDone): void {
@@ -66,10 +65,8 @@ export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Ar
   const waiter = { onIoDone: (error: ErrnoCode) => done(error === 0 ? into : undefined) };
   const whole = isSyncSource(peer.now.repl) ? 'target-copy' : 'copy';
   const wanted = into.length < range.sectors * 512 ? 'digest' : whole;
-  askPeer(
-    new ReadRequest(() => undefined, peer.device, range.sector, range.sectors, into, waiter, wanted),
-    peer,
-  );
+  const { sector, sectors } = range;
+  askPeer(new ReadRequest(() => undefined, peer.device, sector, sectors, into, waiter, wanted), peer);
 }
 
 /** The byte at which the peer's hole at `sector` ends; 0 if it cannot tell. Only for a peer that knows bad blocks. */
@@ -177,10 +174,6 @@ export function rewriteOwnCopy(
     done(error);
     backing.release();
   };
-  writeLocally(
-    device,
-    backing,
-    { ...write, operation: 'write', data, fua: true, mayUnmap: false },
-    { onDiskDone },
-  );
+  const request = { ...write, operation: 'write', data, fua: true, mayUnmap: false } as const;
+  writeLocally(device, backing, request, { onDiskDone });
 }

@@ -5,7 +5,6 @@
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { LIMIT } from '../../../wire/features';
-import { type BlockAckName } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isZero } from '../../disk/keep-holes';
@@ -13,17 +12,18 @@ import { isConnected, isSyncTarget } from '../../facts/derived';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { type PeerRead } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
-import { type Connection, type PeerDevice } from '../../model/objects';
+import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
+import { NO_DATA } from '../../model/write-request';
 import { clearHeldByTarget } from '../../out-of-sync/clear-bits';
 import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependency';
 import { noteResynced } from '../../out-of-sync/resynced-blocks';
 import { type DiskWaiter } from '../../ports';
 import { requestPing } from '../../send/keep-alive';
-import { sendBlockAck, sendDataPacket } from '../../send/packet-sender';
+import { sendDataPacket } from '../../send/packet-sender';
+import { type BlockRequest, fieldsOf, sendAck } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
 import { holeHint, knowsHoles } from '../resync/source-holes';
 import { verifyTargetOf } from '../verify/verify-run';
-import { type VerifyTarget } from '../verify/verify-target';
 import { knowsBadBlocks } from './ask-peer';
 import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
 import { type DeviceChange } from '../../model/state-change';
@@ -33,12 +33,8 @@ export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'resync' | 'v
 
 const isOfSync = (purpose: ReadPurpose): boolean => purpose === 'resync' || purpose === 'verify';
 
-export interface RequestedBlock {
+export interface RequestedBlock extends BlockRequest {
   readonly purpose: ReadPurpose;
-  readonly sector: number;
-  readonly sectors: number;
-  readonly idHigh: number;
-  readonly idLow: number;
   /** The newest write of a Primary that the requester has seen; 0 = no dependency. */
   readonly dagtag: number;
   readonly dagtagNodeId: number;
@@ -53,40 +49,24 @@ const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite;
 class ServedRead implements PeerRead, Interval, DiskWaiter {
   readonly intervalKind = IntervalKind.ResyncRead;
   serial = 0;
-  readonly sector: number;
-  readonly sectors: number;
-  private data: Uint8Array = new Uint8Array(0);
+  readonly sector = this.block.sector;
+  readonly sectors = this.block.sectors;
+  private data: Uint8Array = NO_DATA;
   private backing: BackingDevice | undefined;
-  private readonly life: number;
+  private readonly life = this.peerDevice.connection.io.life;
   /** The verify that ran when the request came: a scrub requests digests too, and those must not count for a later verify. */
-  private readonly verify: VerifyTarget | undefined;
+  private readonly verify = verifyTargetOf(this.peerDevice);
   /** Undefined: the block has data. Otherwise it is zeros, followed by a hole of this many blocks. */
   private holeBehind: number | undefined;
 
   constructor(
     readonly peerDevice: PeerDevice,
     private readonly block: RequestedBlock,
-  ) {
-    this.sector = block.sector;
-    this.sectors = block.sectors;
-    this.life = peerDevice.connection.io.life;
-    this.verify = verifyTargetOf(peerDevice);
-  }
+  ) {}
 
   start(): void {
     this.peerDevice.io.countUnacked(1);
     if (!this.waitsForDagtag()) this.begin();
-  }
-  /** Pings first, so that a P_PEERS_IN_SYNC sent before our blocks were replaced cannot arrive after the new data. */
-  private waitsForOldNews(): boolean {
-    const { connection } = this.peerDevice;
-    const { replacements, readUpTo } = connection.io;
-    if (this.block.purpose !== 'resync' || readUpTo === replacements) return false;
-    requestPing(connection, () => {
-      connection.io.readUpTo = Math.max(connection.io.readUpTo, replacements);
-      this.read();
-    });
-    return true;
   }
   private waitsForDagtag(): boolean {
     const primary = this.primaryAhead;
@@ -108,7 +88,14 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   /** The dagtag has been reached, or nobody will ever reach it. */
   begin(): void {
-    if (!this.waitsForOldNews()) this.read();
+    const { connection } = this.peerDevice;
+    const { replacements, readUpTo } = connection.io;
+    if (this.block.purpose !== 'resync' || readUpTo === replacements) return this.read();
+    // Pings first, so that a P_PEERS_IN_SYNC sent before our blocks were replaced cannot arrive after the new data.
+    requestPing(connection, () => {
+      connection.io.readUpTo = Math.max(connection.io.readUpTo, replacements);
+      this.read();
+    });
   }
   private read(): void {
     const { device, connection } = this.peerDevice;
@@ -151,12 +138,10 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     // The disk was detached while this read waited for a write, or that write has failed.
     if (device.backing !== backing || backing.closed || !this.mayServe(backing)) return this.conclude(true);
     backing.hold();
-    if (this.isForHole) this.lookForHole(backing);
-    else {
-      this.data = pooledMemory(this.sectors * 512);
-      device.io.countRead(this.sectors);
-      backing.readData(this.sector, this.data, this);
-    }
+    if (this.isForHole) return this.lookForHole(backing);
+    this.data = pooledMemory(this.sectors * 512);
+    device.io.countRead(this.sectors);
+    backing.readData(this.sector, this.data, this);
   }
   private get isForHole(): boolean {
     return this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
@@ -219,61 +204,49 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (outcome === 'bad' && mayTellWhy) this.replyBad();
     else if (!isOfSync(purpose)) {
       logLine(peerDevice, 'error', "Can not satisfy peer's read request, no local data.");
-      sendAck(peerDevice, block, 'P_NEG_DREPLY');
+      sendAck(peerDevice, 'P_NEG_DREPLY', block);
     } else if (purpose === 'verify' || paused || outcome === 'repairing')
-      sendAck(peerDevice, block, 'P_RS_CANCEL');
-    else sendAck(peerDevice, block, 'P_NEG_RS_DREPLY');
+      sendAck(peerDevice, 'P_RS_CANCEL', block);
+    else sendAck(peerDevice, 'P_NEG_RS_DREPLY', block);
   }
   /** A resync then asks again block by block. The reply for a single block replaces its data, and is acknowledged like data. */
   private replyBad(): void {
-    const { connection, device, io } = this.peerDevice;
-    const { purpose, sector, sectors, idHigh, idLow } = this.block;
-    if (purpose === 'resync' && sectors <= 8) {
-      io.repliesOut.add(this);
-      io.countPending(1);
-    }
-    connection.link.sendData({
-      type: purpose === 'resync' ? 'P_RS_BAD_BLOCK' : 'P_BAD_BLOCK',
-      volume: device.vnr,
-      sector,
-      idHigh,
-      idLow,
-      size: sectors * 512,
-    });
+    const { peerDevice, block } = this;
+    if (block.purpose === 'resync' && block.sectors <= 8) this.awaitAck();
+    const type = block.purpose === 'resync' ? 'P_RS_BAD_BLOCK' : 'P_BAD_BLOCK';
+    peerDevice.connection.link.sendData({ type, ...fieldsOf(peerDevice, block) });
+  }
+  private awaitAck(): void {
+    this.peerDevice.io.repliesOut.add(this);
+    this.peerDevice.io.countPending(1);
   }
   private reply(): void {
-    const { peerDevice, block, data } = this;
-    const { sector, sectors, idHigh, idLow } = block;
-    switch (block.purpose) {
-      case 'application':
-      case 'copy':
-      case 'target-copy':
-        sendDataPacket(peerDevice, 'P_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
-        return;
-      case 'verify':
-        this.sendDigest();
-        return;
-      case 'resync':
-        // The hole has been written to since the hint: the target asks again, in smaller pieces.
-        if (this.isForHole && this.holeBehind === undefined) return sendAck(peerDevice, block, 'P_RS_CANCEL');
-        if (this.isInSync()) {
-          clearHeldByTarget(peerDevice, block);
-          noteResynced(peerDevice.device, peerDevice.bitmapSlot, block);
-          peerDevice.io.resync?.noteEqual(sectors);
-          sendAck(peerDevice, block, 'P_RS_IS_IN_SYNC');
-          return;
-        }
-        peerDevice.io.repliesOut.add(this);
-        peerDevice.io.countPending(1);
-        if (this.holeBehind !== undefined) this.replyZeros(this.holeBehind);
-        else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
+    const { peerDevice, block, data, holeBehind } = this;
+    const { purpose, sector, sectors, idHigh, idLow } = block;
+    if (purpose === 'verify') return this.sendDigest();
+    if (purpose !== 'resync')
+      return sendDataPacket(peerDevice, 'P_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
+    // The hole has been written to since the hint: the target asks again, in smaller pieces.
+    if (this.isForHole && holeBehind === undefined) return sendAck(peerDevice, 'P_RS_CANCEL', block);
+    if (this.isInSync()) {
+      clearHeldByTarget(peerDevice, block);
+      noteResynced(peerDevice.device, peerDevice.bitmapSlot, block);
+      peerDevice.io.resync?.noteEqual(sectors);
+      return sendAck(peerDevice, 'P_RS_IS_IN_SYNC', block);
     }
+    this.awaitAck();
+    if (holeBehind !== undefined) this.replyZeros(holeBehind);
+    else sendDataPacket(peerDevice, 'P_RS_DATA_REPLY', sector, idHigh, idLow, 0, 0, data);
   }
   /** The target may collect thousands of these replies before it acknowledges one, so their buffers are released now. */
   private replyZeros(holeBehind: number): void {
+    const { link, capabilities } = this.peerDevice.connection;
+    const fields = fieldsOf(this.peerDevice, this.block);
     giveBack(this.data);
-    this.data = new Uint8Array(0);
-    sendDeallocated(this.peerDevice, this.block, holeBehind);
+    this.data = NO_DATA;
+    if (capabilities.hasBlockIds)
+      link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...fields, sequence: holeBehind });
+    else link.sendData({ type: 'P_RS_DEALLOCATED', ...fields });
   }
   private isInSync(): boolean {
     const { digest } = this.block;
@@ -285,13 +258,12 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private sendDigest(): void {
     const { peerDevice, block } = this;
     const { connection, device } = peerDevice;
-    const { sector, sectors, idHigh, idLow } = block;
     const hash = device.resource.host.ports.digests.hash(connection.options.verifyAlg);
     if (hash === undefined) return this.refuse();
     const digest = hash.digest(this.data);
     giveBack(this.data);
     this.verify?.peerAsked();
-    const common = { volume: device.vnr, sector, idHigh, idLow, size: sectors * 512, digest };
+    const common = { ...fieldsOf(peerDevice, block), digest };
     const { nodeId, dagtag } = verifiedPosition(peerDevice);
     if (usesDagtags(peerDevice))
       connection.link.sendData({ type: 'P_OV_DAGTAG_REPLY', ...common, dagtagNodeId: nodeId, dagtag });
@@ -299,41 +271,17 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
 }
 
-function sendAck(peerDevice: PeerDevice, block: RequestedBlock, name: BlockAckName): void {
-  sendBlockAck(peerDevice, name, block.sector, block.idHigh, block.idLow, block.sectors * 512);
-}
-
-function sendDeallocated(peerDevice: PeerDevice, block: RequestedBlock, holeBehind: number): void {
-  const { connection, device } = peerDevice;
-  const { sector, sectors, idHigh, idLow } = block;
-  const common = { volume: device.vnr, sector, size: sectors * 512 };
-  if (connection.capabilities.hasBlockIds)
-    connection.link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...common, idHigh, idLow, sequence: holeBehind });
-  else connection.link.sendData({ type: 'P_RS_DEALLOCATED', ...common });
-}
-
 /** COPY.NEXT_DATA. Without an UpToDate disk there is no hole. */
-export function serveNextData(
-  { device, connection }: PeerDevice,
-  sector: number,
-  idHigh: number,
-  idLow: number,
-): void {
+export function serveNextData(peerDevice: PeerDevice, request: BlockRequest): void {
+  const { device, connection } = peerDevice;
   const { backing } = device;
+  const { sector } = request;
   const { life } = connection.io;
   const reply = (offset: number): void => {
     const digest = new Uint8Array(8);
     new DataView(digest.buffer).setBigUint64(0, BigInt(offset));
     if (life === connection.io.life && isConnected(connection))
-      connection.link.sendData({
-        type: 'P_OV_REPLY',
-        volume: device.vnr,
-        sector,
-        idHigh,
-        idLow,
-        size: 512,
-        digest,
-      });
+      connection.link.sendData({ type: 'P_OV_REPLY', ...fieldsOf(peerDevice, request), digest });
   };
   if (backing === undefined || device.now.disk !== DiskState.UpToDate || sector >= device.size)
     return reply(0);
@@ -358,20 +306,16 @@ const getsWrites = (disk: DiskState): boolean =>
 
 /** A disk that gets no writes any more will never reach the position that its reads wait for. */
 export function stopWaitingForWrites({ device, new: { disk } }: DeviceChange): void {
-  if (getsWrites(disk)) return;
-  for (const { io } of device.resource.connections)
-    for (const read of io.dagtagWaiters.splice(0)) {
-      if (read.peerDevice.device === device) read.begin();
-      else io.dagtagWaiters.push(read);
-    }
+  if (!getsWrites(disk)) releaseReads(device.resource, (reader) => reader.device === device);
 }
 
-/** Ends the waiting reads of a lost connection. */
-export function forgetReadsFor(lost: Connection, waiters: PeerRead[]): void {
-  for (const read of waiters.splice(0)) {
-    if (read.peerDevice.connection === lost) read.begin();
-    else waiters.push(read);
-  }
+/** The reads of these peers wait for no dagtag any longer. */
+export function releaseReads({ connections }: Resource, isMeant: (reader: PeerDevice) => boolean): void {
+  for (const { io } of connections)
+    for (const read of io.dagtagWaiters.splice(0)) {
+      if (isMeant(read.peerDevice)) read.begin();
+      else io.dagtagWaiters.push(read);
+    }
 }
 
 /** A request of the peer for data: checks its state before anything is read. */
@@ -379,8 +323,8 @@ export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   const { repl } = peerDevice.now;
   const { connection } = peerDevice;
   const isPreparing = repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS;
-  if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, block, 'P_RS_CANCEL');
+  if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, 'P_RS_CANCEL', block);
   else if (isOfSync(block.purpose) && repl === ReplicationState.Ahead)
-    sendAck(peerDevice, block, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD');
+    sendAck(peerDevice, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
   else new ServedRead(peerDevice, block).start();
 }

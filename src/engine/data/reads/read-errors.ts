@@ -38,18 +38,16 @@ const PLACE = 'drbd_endio_read_sec_final';
 export type ReadErrorOutcome = 'repairing' | 'bad' | 'failed';
 
 const repairs = new WeakMap<BackingDevice, Repairs>();
-function repairsOf(device: Device, backing: BackingDevice): Repairs {
+/** From the first call on, every change of state is a reason to look for copies of the disk's bad blocks. */
+export function watchBadBlocks(device: Device, backing: BackingDevice): Repairs {
   const known = repairs.get(backing) ?? new Repairs(device, backing);
   repairs.set(backing, known);
   return known;
 }
 
 /** A read for a peer has failed. No copy of a known bad block is sought then: two nodes would ask each other forever. */
-export const handleServedReadError = (
-  device: Device,
-  backing: BackingDevice,
-  range: SectorRange,
-): ReadErrorOutcome => repairsOf(device, backing).add(range, PLACE);
+export const handleServedReadError = (device: Device, backing: BackingDevice, range: SectorRange) =>
+  watchBadBlocks(device, backing).add(range, PLACE);
 
 /** A read for this node has failed. `place`: where it was noticed, for the log. */
 export function handleReadError(
@@ -58,15 +56,10 @@ export function handleReadError(
   range: SectorRange,
   place = PLACE,
 ): ReadErrorOutcome {
-  const known = repairsOf(device, backing);
+  const known = watchBadBlocks(device, backing);
   const outcome = known.add(range, place);
   if (outcome === 'bad') known.enqueue(range, place, 0);
   return outcome;
-}
-
-/** From now on every change of state is a reason to look for copies of the disk's bad blocks. */
-export function watchBadBlocks(device: Device, backing: BackingDevice): void {
-  repairsOf(device, backing);
 }
 
 /** A range of whole blocks in which a read has failed. */
@@ -147,11 +140,8 @@ class Repairs {
   private countError(block: SectorRange): void {
     const now = this.device.resource.host.ports.scheduler.now();
     this.errors = [...this.errors.filter((time) => now - time < ERRORS_COUNT_FOR).slice(-MOST_ERRORS), now];
-    if (this.errors.length > MOST_ERRORS)
-      this.giveUpInTurn(
-        block,
-        `More than ${MOST_ERRORS} read errors in ${ERRORS_COUNT_FOR / 60_000} minutes.`,
-      );
+    const reason = `More than ${MOST_ERRORS} read errors in ${ERRORS_COUNT_FOR / 60_000} minutes.`;
+    if (this.errors.length > MOST_ERRORS) this.giveUpInTurn(block, reason);
   }
 
   private look(suspect: Suspect, sector: number, tries: number): void {
@@ -167,11 +157,8 @@ class Repairs {
     const tryAgain = (): void => this.look(suspect, sector, tries - 1);
     this.isReadable(block, goOn, () => {
       // A disk that vanished for a moment may have lost its cache, and would still accept the next flush.
-      if (suspect.failures++ === 0)
-        this.probe(
-          () => undefined,
-          () => this.giveUpInTurn(block, 'The disk fails every read.'),
-        );
+      const readsNothing = (): void => this.giveUpInTurn(block, 'The disk fails every read.');
+      if (suspect.failures++ === 0) this.probe(() => undefined, readsNothing);
       if (tries === 0) this.noteBad(block, goOn);
       else this.fetch(block, goOn, tryAgain);
     });

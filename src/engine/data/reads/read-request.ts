@@ -10,7 +10,8 @@ import { targetRunOf } from '../../model/resync-run';
 import { whenStateChanges } from '../../model/waiters';
 import { bitOf } from '../../node-mask';
 import { Errno, type ErrnoCode } from '../../ports';
-import { answer, askPeer, leavePeer } from './ask-peer';
+import { type BlockFields } from '../block-packets';
+import { answer, askPeer, findRead, leavePeer } from './ask-peer';
 import { RangeWatch, readPeerCopies } from './copies';
 import { handleReadError } from './read-errors';
 import { awaitReadLease, holdsReadLease } from './read-lease';
@@ -38,11 +39,8 @@ function awaitNewUuid(request: ReadRequest): void {
 }
 
 function compareCopies(request: ReadRequest): void {
-  readAndSettle(
-    request,
-    () => startRead(request),
-    () => submitRead(request),
-  );
+  const again = (): void => startRead(request);
+  readAndSettle(request, again, () => submitRead(request));
 }
 function waitForLease(request: ReadRequest): void {
   awaitReadLease(request.device, () => startRead(request));
@@ -156,21 +154,12 @@ function pickPeer(request: ReadRequest, haveLocal: boolean): PeerDevice | undefi
 
 function prefersPeer(policy: string, request: ReadRequest, peer: PeerDevice): boolean {
   const { device } = request;
-  switch (policy) {
-    case 'prefer-remote':
-      return true;
-    case 'round-robin':
-      device.io.readLocallyNext = !device.io.readLocallyNext;
-      return device.io.readLocallyNext;
-    case 'least-pending':
-      return (device.backing?.references ?? 0) > peer.io.pending;
-    default: {
-      const stripe = /^(\d+)([KM])-striping$/.exec(policy);
-      if (stripe === null) return false;
-      const bytes = Number(stripe[1]) * (stripe[2] === 'K' ? 1024 : 1048576);
-      return Math.floor((request.sector * 512) / bytes) % 2 === 1;
-    }
-  }
+  if (policy === 'round-robin') return (device.io.readLocallyNext = !device.io.readLocallyNext);
+  if (policy === 'least-pending') return (device.backing?.references ?? 0) > peer.io.pending;
+  const stripe = /^(\d+)([KM])-striping$/.exec(policy);
+  if (stripe === null) return policy === 'prefer-remote';
+  const bytes = Number(stripe[1]) * (stripe[2] === 'K' ? 1024 : 1048576);
+  return Math.floor((request.sector * 512) / bytes) % 2 === 1;
 }
 
 function readLocally(request: ReadRequest, backing: BackingDevice): void {
@@ -181,56 +170,41 @@ function readLocally(request: ReadRequest, backing: BackingDevice): void {
 }
 export function localReadDone(request: ReadRequest, error: ErrnoCode): void {
   const { backing, device } = request;
-  const failed = error !== 0 || backing?.aborted === true;
-  if (failed) {
-    request.localTried = true;
-    if (backing && handleReadError(device, backing, request, 'drbd_request_endio') === 'bad')
-      request.badOn |= bitOf(device.resource.nodeId);
-    if (device.now.disk === DiskState.UpToDate && candidates(request).length > 1) readIfPeersAgree(request);
-    else submitRead(request);
-  } else answer(request, 0);
+  if (error === 0 && backing?.aborted !== true) return answer(request, 0);
+  request.localTried = true;
+  if (backing && handleReadError(device, backing, request, 'drbd_request_endio') === 'bad')
+    request.badOn |= bitOf(device.resource.nodeId);
+  if (device.now.disk === DiskState.UpToDate && candidates(request).length > 1) readIfPeersAgree(request);
+  else submitRead(request);
 }
 
 /** If the peers' copies differ, one is damaged. The read then waits for our own disk, and fails if that has a bad block there. */
 function readIfPeersAgree(request: ReadRequest): void {
-  const { device } = request;
+  const { device, sector, sectors } = request;
   const watch = new RangeWatch(device, request);
-  readPeerCopies(
-    device,
-    request,
-    () => candidates(request),
-    (copies) => {
-      const [data, ...others] = [...copies.values()].filter((bytes) => bytes !== undefined);
-      const disputed = data ? differing(request, data, others).filter(watch.quietness()) : [];
-      watch.close();
-      if (data === undefined) return submitRead(request);
-      if (disputed.length === 0) {
-        request.into.set(data);
-        return answer(request, 0);
-      }
-      const isBad = disputed.some(({ sector, sectors }) => device.backing?.bad.overlaps(sector, sectors));
-      if (!isBad && isNewsAwaited(request)) return tryAgainSoon(request);
-      logLine(
-        device,
-        'error',
-        `IO ERROR: the peers' copies differ, sector ${request.sector}+${request.sectors}`,
-      );
-      answer(request, Errno.EIO);
-    },
-  );
+  const peers = (): PeerDevice[] => candidates(request);
+  readPeerCopies(device, request, peers, (copies) => {
+    const [data, ...others] = [...copies.values()].filter((bytes) => bytes !== undefined);
+    const disputed = data ? differing(request, data, others).filter(watch.quietness()) : [];
+    watch.close();
+    if (data === undefined) return submitRead(request);
+    if (disputed.length === 0) {
+      request.into.set(data);
+      return answer(request, 0);
+    }
+    const isBad = disputed.some((part) => device.backing?.bad.overlaps(part.sector, part.sectors));
+    if (!isBad && isNewsAwaited(request)) return tryAgainSoon(request);
+    logLine(device, 'error', `IO ERROR: the peers' copies differ, sector ${sector}+${sectors}`);
+    answer(request, Errno.EIO);
+  });
 }
 
 /** P_NEG_DREPLY, P_BAD_BLOCK, or P_RS_CANCEL in place of a digest: the next candidate is asked. */
-export function readRefused(
-  peerDevice: PeerDevice,
-  idHigh: number,
-  idLow: number,
-  sector: number,
-  isBad = false,
-): boolean {
-  const request = peerDevice.resource.io.reads.find(idHigh, idLow);
-  if (request?.peerDevice !== peerDevice || request.sector !== sector) return false;
-  logLine(peerDevice.device, 'error', `Got NegDReply; Sector ${sector}s, len ${request.sectors * 512}.`);
+export function readRefused(peerDevice: PeerDevice, reply: BlockFields, isBad = false): boolean {
+  const request = findRead(peerDevice, reply);
+  if (request === undefined) return false;
+  const { sector, sectors } = request;
+  logLine(peerDevice.device, 'error', `Got NegDReply; Sector ${sector}s, len ${sectors * 512}.`);
   leavePeer(request);
   if (isBad) request.badOn |= bitOf(peerDevice.peerNodeId);
   if (request.wanted === 'any-disk') submitRead(request);

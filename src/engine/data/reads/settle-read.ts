@@ -118,23 +118,15 @@ export function readAndSettle(request: ReadRequest, again: () => void, plainly: 
 }
 
 /** Our own copy comes first. */
-function readAllCopies(
-  request: ReadRequest,
-  done: (copies: readonly (Uint8Array | undefined)[]) => void,
-): void {
+function readAllCopies(request: ReadRequest, done: (copies: (Uint8Array | undefined)[]) => void): void {
   const { device, sector, into } = request;
   const backing = upToDateBacking(device);
+  const servers = (): PeerDevice[] => device.peerDevices.filter(servesData);
   const withPeers = (...own: (Uint8Array | undefined)[]): void =>
-    readPeerCopies(
-      device,
-      request,
-      () => device.peerDevices.filter(servesData),
-      (copies) => done([...own, ...copies.values()]),
-    );
-  if (backing === undefined) withPeers();
-  else
-    readOwnCopy(backing, sector, new Uint8Array(into.length), (own) => {
-      if (own === undefined) handleReadError(device, backing, request);
-      withPeers(own);
-    });
+    readPeerCopies(device, request, servers, (copies) => done([...own, ...copies.values()]));
+  if (backing === undefined) return withPeers();
+  readOwnCopy(backing, sector, new Uint8Array(into.length), (own) => {
+    if (own === undefined) handleReadError(device, backing, request);
+    withPeers(own);
+  });
 }

@@ -13,7 +13,6 @@ import {
   type BitmapSource,
   type BitmapStatistics,
 } from '../../../wire/bitmap-transfer';
-import { type DeviceBitmap } from '../../bitmap/device-bitmap';
 import { isConnected } from '../../facts/derived';
 import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
@@ -23,46 +22,32 @@ import { peerFault } from '../../model/peer-fault';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { startResync, watchDecision } from './resync-start';
 
-/** One slot as the wire codecs see it. */
-class SlotView implements BitmapSource, BitmapSink {
-  constructor(
-    private readonly bitmap: DeviceBitmap,
-    private readonly slot: number,
-  ) {}
-  get bits(): number {
-    return this.bitmap.bits;
-  }
-  nextSet(from: number): number {
-    const bit = this.bitmap.findNext(this.slot, from);
-    return bit < 0 ? this.bits : bit;
-  }
-  nextClear(from: number): number {
-    return this.bitmap.findNextClear(this.slot, from);
-  }
-  setRange(from: number, to: number): void {
-    this.bitmap.setBits(this.slot, from, to);
-  }
-  /** Offsets are multiples of 8. */
-  readBytes(byteOffset: number, into: Uint8Array): void {
-    const view = new DataView(into.buffer, into.byteOffset, into.byteLength);
-    for (let at = 0; at + 4 <= into.length; at += 4)
-      view.setUint32(at, this.bitmap.slotWord(this.slot, (byteOffset + at) / 4), true);
-  }
-  mergeBytes(byteOffset: number, bytes: Uint8Array): void {
-    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    for (let at = 0; at + 4 <= bytes.length; at += 4)
-      this.bitmap.orSlotWord(this.slot, (byteOffset + at) / 4, view.getUint32(at, true));
-  }
+/** The peer's slot as the wire codecs see it. Byte offsets are multiples of 8. */
+function slotView({ device, bitmapSlot: slot }: PeerDevice): (BitmapSource & BitmapSink) | undefined {
+  const bitmap = device.backing?.bitmap;
+  if (bitmap === undefined || slot < 0) return undefined;
+  return {
+    bits: bitmap.bits,
+    nextSet(from) {
+      const bit = bitmap.findNext(slot, from);
+      return bit < 0 ? bitmap.bits : bit;
+    },
+    nextClear: (from) => bitmap.findNextClear(slot, from),
+    setRange: (from, to) => bitmap.setBits(slot, from, to),
+    readBytes(byteOffset, into) {
+      const view = new DataView(into.buffer, into.byteOffset, into.byteLength);
+      for (let at = 0; at + 4 <= into.length; at += 4)
+        view.setUint32(at, bitmap.slotWord(slot, (byteOffset + at) / 4), true);
+    },
+    mergeBytes(byteOffset, bytes) {
+      const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+      for (let at = 0; at + 4 <= bytes.length; at += 4)
+        bitmap.orSlotWord(slot, (byteOffset + at) / 4, view.getUint32(at, true));
+    },
+  };
 }
 
-const slotView = ({ device, bitmapSlot }: PeerDevice): SlotView | undefined =>
-  device.backing && bitmapSlot >= 0 ? new SlotView(device.backing.bitmap, bitmapSlot) : undefined;
-
-function logStatistics(
-  peerDevice: PeerDevice,
-  direction: 'send' | 'receive',
-  s: Readonly<BitmapStatistics>,
-): void {
+function logStatistics(peerDevice: PeerDevice, direction: 'send' | 'receive', s: BitmapStatistics): void {
   const total = s.plainBytes + s.rleBytes;
   const bits = slotView(peerDevice)?.bits ?? 0;
   const packets = Math.ceil(bits / 64 / 510) + 1;
@@ -112,10 +97,8 @@ export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): 
 
 function received(peerDevice: PeerDevice): void {
   const { session, now } = peerDevice;
-  if (session.peerBitmap.isReceived) {
-    logLine(peerDevice, 'info', 'Received bitmap more than once; ignoring');
-    return;
-  }
+  if (session.peerBitmap.isReceived)
+    return logLine(peerDevice, 'info', 'Received bitmap more than once; ignoring');
   if (now.repl === ReplicationState.WFBitMapS) {
     session.peerBitmap.accept();
     startResync(peerDevice, 'source');
@@ -165,8 +148,7 @@ function persistThenAnswer(peerDevice: PeerDevice): void {
   setAllBitsForOthers(peerDevice, backing.bitmap);
   if (hasOurCurrentUuid(peerDevice)) backing.bitmap.noteReplaced(peerDevice.bitmapSlot);
   backing.writeAll((error) => {
-    if (error !== 0 || !stands()) return;
-    if (peerDevice.now.repl !== ReplicationState.WFBitMapT) return;
+    if (error !== 0 || !stands() || peerDevice.now.repl !== ReplicationState.WFBitMapT) return;
     sendBitmap(peerDevice);
     startResync(peerDevice, 'target');
   });
@@ -182,8 +164,8 @@ export function startFullSync(peerDevice: PeerDevice): void {
   else if (bitmapSlot >= 0) backing.bitmap.setAll(bitmapSlot);
   const starting = peerDevice.now.repl;
   backing.writeAll((error) => {
-    if (error !== 0 || peerDevice.now.repl !== starting) return;
-    startResync(peerDevice, asSource ? 'source' : 'target');
+    if (error === 0 && peerDevice.now.repl === starting)
+      startResync(peerDevice, asSource ? 'source' : 'target');
   });
 }
 

@@ -28,13 +28,8 @@ function resyncGrownArea(peerDevice: PeerDevice): void {
   logLine(peerDevice, 'info', 'Resync of new storage after online grow');
   if (peerDevice.device.now.disk < DiskState.Inconsistent) return;
   const repl = leads(peerDevice) ? ReplicationState.WFBitMapS : ReplicationState.WFBitMapT;
-  agreeOnResync(
-    peerDevice,
-    repl,
-    'resize',
-    () => undefined,
-    () => isIdle(peerDevice),
-  );
+  const isStillIdle = (): boolean => isIdle(peerDevice);
+  agreeOnResync(peerDevice, repl, 'resize', () => undefined, isStillIdle);
 }
 
 /** As above, for growth that the exchange of sizes revealed. Only the source requests the resync, so that any peer follows. */

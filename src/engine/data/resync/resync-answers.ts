@@ -1,13 +1,12 @@
 /** The sync target's handling of the replies to its requests (engine.md 12.3). */
 import { ReplicationState } from '../../../control/contract/states';
-import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
 import { DiskBatch } from '../../disk/disk-batch';
 import { AL_EXTENT_SECTORS } from '../../disk/extents';
 import { writeKeepingHoles, zeroKeepingHoles } from '../../disk/keep-holes';
 import { IntervalKind } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
-import { type Device, type PeerDevice } from '../../model/objects';
+import { type PeerDevice } from '../../model/objects';
 import { ResyncInterval, type ResyncRequest, type TargetRun, targetRunOf } from '../../model/resync-run';
 import { type SectorRange, without } from '../../model/sector-range';
 import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
@@ -15,8 +14,8 @@ import { writeBitmapLazily } from '../../out-of-sync/lazy-bitmap';
 import { announceInSync } from '../../out-of-sync/peers-in-sync';
 import { setBitsForOthers } from '../../out-of-sync/set-bits';
 import { type DiskWaiter } from '../../ports';
-import { sendBlockAck } from '../../send/packet-sender';
 import { changeState } from '../../state/transaction';
+import { type BlockFields, sendAck, withSyncId } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
 import { discardLocally } from '../disk/local-write';
@@ -34,17 +33,11 @@ const ACTIVE_WRITES = IntervalKind.AppWrite | IntervalKind.PeerWrite;
 type NoData = 'zeros' | 'lost';
 
 /** The outstanding request that an answer belongs to. */
-export function findRequest(
-  peerDevice: PeerDevice,
-  sector: number,
-  bytes: number,
-  idHigh: number,
-  idLow: number,
-): ResyncRequest | undefined {
+export function findRequest(peerDevice: PeerDevice, reply: BlockFields): ResyncRequest | undefined {
   const request = peerDevice.connection.capabilities.hasBlockIds
-    ? peerDevice.io.resyncRequests.find(idHigh, idLow)
-    : targetRunOf(peerDevice)?.bySector.get(sector);
-  return request?.sector === sector && request.sectors * 512 === bytes ? request : undefined;
+    ? peerDevice.io.resyncRequests.find(reply.idHigh, reply.idLow)
+    : targetRunOf(peerDevice)?.bySector.get(reply.sector);
+  return request?.sector === reply.sector && request.sectors * 512 === reply.size ? request : undefined;
 }
 
 /** False: nobody waits for the answer any more. */
@@ -84,7 +77,7 @@ export function resyncDataArrived(request: ResyncRequest, data: Uint8Array | NoD
   if (isAwaited) noteDataFrom(run);
   source.io.countReceived(request.weight);
   if (backing === undefined || !isAwaited) return acknowledge(source, request, false);
-  new ResyncWrite(run, backing, request, data).start();
+  new ResyncWrite(request, backing, data).start();
   if (data === 'zeros') afterAnswer(run);
 }
 
@@ -123,49 +116,30 @@ export function resyncBlockCancelled(request: ResyncRequest): void {
 }
 
 function acknowledge(peerDevice: PeerDevice, request: ResyncRequest, ok: boolean): void {
-  const ids = peerDevice.connection.capabilities.hasBlockIds;
-  sendBlockAck(
-    peerDevice,
-    ok ? 'P_RS_WRITE_ACK' : ids ? 'P_RS_NEG_ACK' : 'P_NEG_ACK',
-    request.sector,
-    ids ? request.idHigh : ID_SYNCER_HALF,
-    ids ? request.idLow : ID_SYNCER_HALF,
-    request.sectors * 512,
-  );
+  const refusal = peerDevice.connection.capabilities.hasBlockIds ? 'P_RS_NEG_ACK' : 'P_NEG_ACK';
+  sendAck(peerDevice, ok ? 'P_RS_WRITE_ACK' : refusal, withSyncId(peerDevice, request));
 }
 
 class ResyncWrite extends ResyncInterval {
   intervalKind: IntervalKind = IntervalKind.ResyncWrite;
   serial = 0;
-  readonly sector: number;
-  readonly sectors: number;
-  private readonly life: number;
+  readonly sector = this.request.sector;
+  readonly sectors = this.request.sectors;
+  readonly source = this.request.source;
+  readonly setAgain = this.request.setAgain;
+  readonly overwritten = this.request.overwritten;
+  private readonly run = this.request.run;
+  private readonly device = this.source.device;
+  private readonly life = this.source.connection.io.life;
   private readonly data: ReceivedData | NoData;
   constructor(
-    private readonly run: TargetRun,
-    private readonly backing: BackingDevice,
     private readonly request: ResyncRequest,
+    private readonly backing: BackingDevice,
     data: Uint8Array | NoData,
   ) {
     super();
-    this.data =
-      typeof data === 'string' ? data : keepReceived(run.peerDevice.resource.host.ports.network, data);
-    run.countWork(1, request);
-    this.sector = request.sector;
-    this.sectors = request.sectors;
-    this.life = run.peerDevice.connection.io.life;
-  }
-  private get device(): Device {
-    return this.run.peerDevice.device;
-  }
-  get source(): PeerDevice {
-    return this.run.peerDevice;
-  }
-  get setAgain(): SectorRange[] {
-    return this.request.setAgain;
-  }
-  get overwritten(): SectorRange[] {
-    return this.request.overwritten;
+    this.data = typeof data === 'string' ? data : keepReceived(this.source.resource.host.ports.network, data);
+    this.run.countWork(1, request);
   }
   start(): void {
     this.source.connection.io.beginDiskIo();
@@ -232,8 +206,7 @@ class ResyncWrite extends ResyncInterval {
     this.backing.release();
   }
   private finish(ok: boolean, inSync: boolean): void {
-    const { run, request } = this;
-    const { peerDevice } = run;
+    const { run, request, source: peerDevice } = this;
     const { connection } = peerDevice;
     this.device.io.intervals.remove(this);
     run.countWork(-1, request);

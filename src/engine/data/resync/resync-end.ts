@@ -200,22 +200,12 @@ function logDone(run: ResyncRun): void {
   const total = Math.max(1, Math.floor((now - run.startTime) / 1000));
   const paused = Math.floor(run.pausedMilliseconds / 1000);
   const active = Math.max(1, total - paused);
-  const rate = Math.floor(((run.total - run.failed) * 4) / active);
-  logLine(
-    peerDevice,
-    'info',
-    `Resync done (total ${total} sec; paused ${paused} sec; ${run.total === 0 ? 0 : rate} K/sec)`,
-  );
+  const rate = run.total === 0 ? 0 : Math.floor(((run.total - run.failed) * 4) / active);
+  logLine(peerDevice, 'info', `Resync done (total ${total} sec; paused ${paused} sec; ${rate} K/sec)`);
   if (run.failed > 0) logLine(peerDevice, 'error', `            ${run.failed} failed blocks`);
-  if (run.useChecksums && run.total > 0) {
-    // Blocks may have been set out of sync after the resync began.
-    const blocks = Math.max(run.total, run.sameChecksum);
-    const ratio = Math.floor((100 * run.sameChecksum) / blocks);
-    logLine(
-      peerDevice,
-      'info',
-      `${ratio} % had equal checksums, eliminated: ${run.sameChecksum * 4}K; ` +
-        `transferred ${(blocks - run.sameChecksum) * 4}K total ${blocks * 4}K`,
-    );
-  }
+  if (!run.useChecksums || run.total === 0) return;
+  // Blocks may have been set out of sync after the resync began.
+  const [all, equal] = [Math.max(run.total, run.sameChecksum), run.sameChecksum];
+  const sizes = `eliminated: ${equal * 4}K; transferred ${(all - equal) * 4}K total ${all * 4}K`;
+  logLine(peerDevice, 'info', `${Math.floor((100 * equal) / all)} % had equal checksums, ${sizes}`);
 }

@@ -6,17 +6,6 @@ import { type PeerDevice } from '../../model/objects';
 import { type ProgressSamples } from '../../model/resync-run';
 import { verifyOf } from '../verify/verify-run';
 
-const NONE = {
-  ovStartSector: 0,
-  ovStopSector: -1,
-  ovPosition: 0,
-  ovLeft: 0,
-  ovSkipped: 0,
-  rsSameCsum: 0,
-  resyncFailed: 0,
-  rsPausedMs: 0,
-};
-
 function rates(samples: ProgressSamples, now: number, left: number) {
   const oldest = samples.at(2);
   const recent = samples.at(7);
@@ -28,17 +17,17 @@ function rates(samples: ProgressSamples, now: number, left: number) {
   };
 }
 
-/** Counts in sectors, times in milliseconds, rate in KiB/s. */
-export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefined {
+/** Counts in sectors, times in milliseconds, rate in KiB/s. A counter that is left out is 0. */
+export function resyncProgress(peerDevice: PeerDevice): Partial<PeerDeviceStatistics> | undefined {
   const { io, now, device } = peerDevice;
   const time = device.resource.host.ports.scheduler.now();
   if (isSync(now.repl) && io.resync) {
     const run = io.resync;
     const pausing = run.pausedSince === undefined ? 0 : time - run.pausedSince;
     return {
-      ...NONE,
       ...rates(run.samples, time, outOfSyncBits(peerDevice) - run.failed),
       rsTotal: run.total * 8,
+      ovStopSector: -1,
       resyncFailed: run.failed * 8,
       rsSameCsum: run.sameChecksum * 8,
       rsDtStartMs: Math.floor(time - run.startTime),
@@ -47,41 +36,16 @@ export function resyncProgress(peerDevice: PeerDevice): ResyncProgress | undefin
     };
   }
   const run = verifyOf(peerDevice);
-  if (isVerify(now.repl) && run) {
-    return {
-      ...NONE,
-      ...rates(run.samples, time, run.left),
-      rsTotal: run.total * 8,
-      rsDtStartMs: Math.floor(time - run.startTime),
-      ovStartSector: run.startSector,
-      ovStopSector: Number.isFinite(io.verifyStop) ? io.verifyStop : -1,
-      ovPosition: run.position,
-      ovLeft: run.left * 8,
-      ovSkipped: run.skipped * 8,
-      cSyncRate: run.side === 'source' ? run.wantedRate : 0,
-    };
-  }
-  return undefined;
+  if (!isVerify(now.repl) || run === undefined) return undefined;
+  return {
+    ...rates(run.samples, time, run.left),
+    rsTotal: run.total * 8,
+    rsDtStartMs: Math.floor(time - run.startTime),
+    ovStartSector: run.startSector,
+    ovStopSector: Number.isFinite(io.verifyStop) ? io.verifyStop : -1,
+    ovPosition: run.position,
+    ovLeft: run.left * 8,
+    ovSkipped: run.skipped * 8,
+    cSyncRate: run.side === 'source' ? run.wantedRate : 0,
+  };
 }
-
-/** Counts in sectors, times in milliseconds, rate in KiB/s. */
-export type ResyncProgress = Required<
-  Pick<
-    PeerDeviceStatistics,
-    | 'resyncFailed'
-    | 'rsTotal'
-    | 'ovStartSector'
-    | 'ovStopSector'
-    | 'ovPosition'
-    | 'ovLeft'
-    | 'ovSkipped'
-    | 'rsSameCsum'
-    | 'rsDtStartMs'
-    | 'rsPausedMs'
-    | 'rsDt0Ms'
-    | 'rsDb0Sectors'
-    | 'rsDt1Ms'
-    | 'rsDb1Sectors'
-    | 'cSyncRate'
-  >
->;

@@ -22,9 +22,8 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
   clearHeldByTarget(peerDevice, range);
   noteResynced(device, bitmapSlot, range);
   writeBitmapLazily(device);
-  if (
-    io.resync?.samples.advance(device.resource.host.ports.scheduler.now(), bitmap.count(bitmapSlot)) === true
-  )
-    device.resource.host.notices.peerDeviceChanged(peerDevice);
+  const { ports, notices } = device.resource.host;
+  if (io.resync?.samples.advance(ports.scheduler.now(), bitmap.count(bitmapSlot)))
+    notices.peerDeviceChanged(peerDevice);
   return true;
 }

@@ -72,18 +72,13 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   if (hasOldWork(peerDevice)) {
     logLine(peerDevice, 'info', 'postponing start_resync ...');
     const stands = watchDecision(peerDevice);
-    resource.host.ports.scheduler.after(BUSY_MILLISECONDS, {
-      onTimer: () => {
-        if (stands()) enter(peerDevice, side);
-      },
-    });
-    return;
+    const onTimer = (): void => (stands() ? enter(peerDevice, side) : undefined);
+    return void resource.host.ports.scheduler.after(BUSY_MILLISECONDS, { onTimer });
   }
   if (now.repl === WFBitMapT && wasOvertaken(peerDevice)) {
     // A new handshake finds the right direction.
     logLine(peerDevice, 'info', 'Another resync brought newer data, connecting again.');
-    resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-    return;
+    return resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   }
   if (side === 'target' && device.backing) adoptInitialUuid(peerDevice);
   changeState(resource, { hard: true, verbose: true, tag }, () => {

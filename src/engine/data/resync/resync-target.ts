@@ -1,7 +1,6 @@
 /** The target of a resync asks for what it lacks, block by block (engine.md 12.3). */
 import { ReplicationState } from '../../../control/contract/states';
 import { FEATURE, maxBioSize } from '../../../wire/features';
-import { ID_SYNCER_HALF } from '../../../wire/packets';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isZero } from '../../disk/keep-holes';
 import { isConnected } from '../../facts/derived';
@@ -12,6 +11,7 @@ import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
 import { rateSettings, ResyncRequest, type TargetRun } from '../../model/resync-run';
 import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
 import { takeNewBits } from '../../out-of-sync/set-bits';
+import { fieldsOf, withSyncId } from '../block-packets';
 import { awaitsFlush } from '../writes/flush-requests';
 import { passEnded } from './resync-end';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';
@@ -80,8 +80,7 @@ function isThrottled(run: TargetRun): boolean {
   // Over a shorter interval, other I/O would be too little to detect.
   if (now - run.throttleTime < TICK) return run.throttled;
   run.throttleTime = now;
-  run.throttled = mustGiveWay(run, now);
-  return run.throttled;
+  return (run.throttled = mustGiveWay(run, now));
 }
 function mustGiveWay(run: TargetRun, now: number): boolean {
   const { device, options } = run.peerDevice;
@@ -121,11 +120,8 @@ function requestBlocks(run: TargetRun, backing: BackingDevice, budget: number): 
     end = bit + blocks;
     run.scanFrom(end);
     // Blocks that are being written now, or were asked for and then set out of sync again, are looked at in the next pass.
-    if (isBusy(peerDevice, sector, sectors)) {
-      blocks = 0;
-      continue;
-    }
-    sendRequest(run, sector, sectors, skips || sectors === thin * 8);
+    if (isBusy(peerDevice, sector, sectors)) blocks = 0;
+    else sendRequest(run, sector, sectors, skips || sectors === thin * 8);
   }
 }
 
@@ -191,24 +187,15 @@ function sendRequest(run: TargetRun, sector: number, sectors: number, thin: bool
 }
 function transmit(run: TargetRun, request: ResyncRequest, digest: Uint8Array | undefined): void {
   const { peerDevice } = run;
-  const { connection, device } = peerDevice;
-  const { nodeId, dagtag } = noteDependency(request);
-  const ids = connection.capabilities.hasBlockIds;
-  const common = {
-    volume: device.vnr,
-    sector: request.sector,
-    idHigh: ids ? request.idHigh : ID_SYNCER_HALF,
-    idLow: ids ? request.idLow : ID_SYNCER_HALF,
-    size: request.sectors * 512,
-  };
-  const after = { ...common, dagtagNodeId: nodeId, dagtag };
+  const { link } = peerDevice.connection;
+  const { nodeId: dagtagNodeId, dagtag } = noteDependency(request);
+  const fields = fieldsOf(peerDevice, withSyncId(peerDevice, request));
   if (usesDagtags(peerDevice)) {
-    if (digest) connection.link.sendData({ type: 'P_RS_CSUM_DAGTAG_REQ', ...after, digest });
-    else
-      connection.link.sendData({ type: request.thin ? 'P_RS_THIN_DAGTAG_REQ' : 'P_RS_DAGTAG_REQ', ...after });
-  } else if (digest) connection.link.sendData({ type: 'P_CSUM_RS_REQUEST', ...common, digest });
-  else if (request.thin) connection.link.sendData({ type: 'P_RS_THIN_REQ', ...common });
-  else connection.link.sendData({ type: 'P_RS_DATA_REQUEST', ...common });
+    const after = { ...fields, dagtagNodeId, dagtag };
+    if (digest) link.sendData({ type: 'P_RS_CSUM_DAGTAG_REQ', ...after, digest });
+    else link.sendData({ type: request.thin ? 'P_RS_THIN_DAGTAG_REQ' : 'P_RS_DAGTAG_REQ', ...after });
+  } else if (digest) link.sendData({ type: 'P_CSUM_RS_REQUEST', ...fields, digest });
+  else link.sendData({ type: request.thin ? 'P_RS_THIN_REQ' : 'P_RS_DATA_REQUEST', ...fields });
 }
 
 /** Sends the digest of our blocks with the request, so that the source skips equal ones. */
@@ -270,8 +257,7 @@ export function checkPassEnd(run: TargetRun): boolean {
 function storeBitsBeforePass(run: TargetRun): boolean {
   const { peerDevice } = run;
   const { backing } = peerDevice.device;
-  if (backing === undefined) return false;
-  if (!takeNewBits(peerDevice, backing.bitmap)) return false;
+  if (backing === undefined || !takeNewBits(peerDevice, backing.bitmap)) return false;
   const release = run.holdForMetaData();
   // Without replication new bits arrive constantly. Reading pauses, or the bitmap would never be fully stored before a request.
   const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);

@@ -48,11 +48,6 @@ export function doubtSource(run: TargetRun): void {
 
 /** A stable source has already resynced us to this source's current UUID (engine.md 5.11). */
 export function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
-  const current = device.backing?.superblock.currentUuid;
-  return (
-    device.lastResync === 'stable' &&
-    uuids !== undefined &&
-    current !== undefined &&
-    sameUuid(uuids.currentUuid, current)
-  );
+  if (device.lastResync !== 'stable' || uuids === undefined || device.backing === undefined) return false;
+  return sameUuid(uuids.currentUuid, device.backing.superblock.currentUuid);
 }

@@ -2,6 +2,7 @@
 import { type Interval, IntervalKind } from '../../model/interval-set';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { RequestTable } from '../../model/request-lists';
+import { type BlockFields } from '../block-packets';
 
 export class VerifyBlock implements Interval {
   readonly intervalKind = IntervalKind.Verify;
@@ -33,10 +34,10 @@ class VerifyRequests {
     this.bySector.set(block.sector, block);
   }
   /** The block that an answer is for; `abandoned` if nobody waits for the answer any more. */
-  find(sector: number, bytes: number, idHigh: number, idLow: number): VerifyBlock | 'abandoned' | undefined {
+  find({ sector, size, idHigh, idLow }: BlockFields): VerifyBlock | 'abandoned' | undefined {
     const ids = this.connection.capabilities.hasBlockIds;
     const block = ids ? this.table.find(idHigh, idLow) : this.bySector.get(sector);
-    if (block?.sector !== sector || block.sectors * 512 !== bytes) return undefined;
+    if (block?.sector !== sector || block.sectors * 512 !== size) return undefined;
     if (!block.abandoned) return block;
     this.remove(block);
     return 'abandoned';
@@ -44,9 +45,6 @@ class VerifyRequests {
   remove(block: VerifyBlock): void {
     this.table.remove(block);
     if (this.bySector.get(block.sector) === block) this.bySector.delete(block.sector);
-  }
-  abandon(): void {
-    for (const block of this.table.all()) block.abandoned = true;
   }
 }
 

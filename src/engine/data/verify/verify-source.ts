@@ -3,7 +3,7 @@
  * of many blocks, and go block by block only where a piece differs or was written meanwhile.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { ID_SYNCER_HALF, OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
+import { OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isConnected, peerSays } from '../../facts/derived';
@@ -16,6 +16,7 @@ import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependen
 import { type TimerHandle, type TimerWaiter } from '../../ports';
 import { nextSequence } from '../../send/packet-sender';
 import { changeState } from '../../state/transaction';
+import { fieldsOf, withSyncId } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
 import { handleReadError } from '../reads/read-errors';
 import { VerifyBlock, verifyRequestsOf } from './verify-requests';
@@ -25,20 +26,11 @@ import { BLOCK_SECTORS, isPiece, type VerifyResult, VerifyTally } from './verify
 const PIECE_SECTORS = 128;
 const TICK = 100;
 
-const resultOf: Readonly<Record<VerifyResult, number>> = {
-  skip: OV_RESULT.SKIP,
-  same: OV_RESULT.IN_SYNC,
-  different: OV_RESULT.OUT_OF_SYNC,
-  closer: OV_RESULT.CLOSER,
-};
-const formerResultOf: Readonly<Record<VerifyResult, number>> = {
-  skip: OV_RESULT_ID.SKIP,
-  same: OV_RESULT_ID.IN_SYNC,
-  different: OV_RESULT_ID.OUT_OF_SYNC,
-  // Never sent: a peer without block ids is only asked for single blocks.
-  closer: OV_RESULT_ID.SKIP,
-};
-const takesPieces = (peerDevice: PeerDevice): boolean =>
+/** The names of the results on the wire. A peer without block ids is asked for single blocks, so it never gets CLOSER. */
+const RESULTS = { skip: 'SKIP', same: 'IN_SYNC', different: 'OUT_OF_SYNC', closer: 'CLOSER' } as const;
+
+/** False for a kernel module, and for udrbd's first release. */
+export const takesPieces = (peerDevice: PeerDevice): boolean =>
   peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.VERIFIES_PIECES);
 
 const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: SectorRange): boolean =>
@@ -75,15 +67,14 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.ended = true;
     this.timer?.cancel();
     this.timer = undefined;
-    this.goBack();
-    for (const block of this.requests.all()) this.settle(block);
-    this.requests.abandon();
-  }
-  /** A verify that is continued later begins with the blocks that were to be compared again. */
-  private goBack(): void {
-    const open = this.requests.all().filter(({ isCloser, abandoned }) => isCloser && !abandoned);
-    for (const { sector } of [...open, ...this.closer]) this.moveTo(Math.min(this.position, sector));
-    this.closer.length = 0;
+    const open = this.requests.all().filter(({ abandoned }) => !abandoned);
+    // A verify that is continued later begins with the blocks that were to be compared again.
+    for (const { sector } of [...open.filter(({ isCloser }) => isCloser), ...this.closer.splice(0)])
+      this.moveTo(Math.min(this.position, sector));
+    for (const block of open) {
+      this.settle(block);
+      block.abandoned = true;
+    }
   }
   onTimer(): void {
     this.timer = undefined;
@@ -119,10 +110,8 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   private nextPiece(most: number): SectorRange | undefined {
     const { position, stop } = this;
     if (position >= stop) return undefined;
-    const blocks = Math.max(
-      1,
-      Math.min(Math.floor(most / BLOCK_SECTORS), Math.ceil((stop - position) / BLOCK_SECTORS)),
-    );
+    const blocksLeft = Math.ceil((stop - position) / BLOCK_SECTORS);
+    const blocks = Math.max(1, Math.min(Math.floor(most / BLOCK_SECTORS), blocksLeft));
     const sectors = Math.min(blocks * BLOCK_SECTORS, this.peerDevice.device.size - position);
     this.moveTo(position + sectors);
     return { sector: position, sectors };
@@ -136,14 +125,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     device.io.intervals.insert(block);
     this.inFlight += block.sectors;
     peerDevice.io.countPending(1);
-    const ids = connection.capabilities.hasBlockIds;
-    const common = {
-      volume: device.vnr,
-      sector: block.sector,
-      idHigh: ids ? block.idHigh : ID_SYNCER_HALF,
-      idLow: ids ? block.idLow : ID_SYNCER_HALF,
-      size: block.sectors * 512,
-    };
+    const common = fieldsOf(peerDevice, withSyncId(peerDevice, block));
     const { nodeId, dagtag } = verifiedPosition(peerDevice);
     if (usesDagtags(peerDevice))
       connection.link.sendData({ type: 'P_OV_DAGTAG_REQ', ...common, dagtagNodeId: nodeId, dagtag });
@@ -221,37 +203,25 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   }
   private tell(block: VerifyBlock, verdict: VerifyResult): void {
     const { peerDevice } = this;
-    const { connection, device } = peerDevice;
-    const common = {
-      volume: device.vnr,
-      sector: block.sector,
-      size: block.sectors * 512,
-      sequence: nextSequence(peerDevice),
-    };
-    if (connection.capabilities.hasBlockIds) {
-      const result = resultOf[verdict];
-      const { idHigh, idLow } = block;
-      connection.link.sendControl({ type: 'P_OV_RESULT_ID', ...common, idHigh, idLow, result });
-      return;
-    }
-    const idLow = formerResultOf[verdict];
-    connection.link.sendControl({ type: 'P_OV_RESULT', ...common, idHigh: 0, idLow });
+    const { link, capabilities } = peerDevice.connection;
+    const fields = { ...fieldsOf(peerDevice, block), sequence: nextSequence(peerDevice) };
+    const name = RESULTS[verdict];
+    const former = OV_RESULT_ID[name === 'CLOSER' ? 'SKIP' : name];
+    if (capabilities.hasBlockIds)
+      link.sendControl({ type: 'P_OV_RESULT_ID', ...fields, result: OV_RESULT[name] });
+    else link.sendControl({ type: 'P_OV_RESULT', ...fields, idHigh: 0, idLow: former });
   }
 
   private checkEnd(): boolean {
     if (this.position < this.stop || this.closer.length > 0) return false;
     if (this.inFlight > 0 || this.working > 0 || !this.running) return false;
-    this.finish();
-    return true;
-  }
-  private finish(): void {
-    const { peerDevice } = this;
-    const { resource, device } = peerDevice;
+    const { resource, device } = this.peerDevice;
     this.ended = true;
     this.report();
     if (this.position >= device.size) this.moveTo(0);
     changeState(resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
-      peerDevice.next.repl = ReplicationState.Established;
+      this.peerDevice.next.repl = ReplicationState.Established;
     });
+    return true;
   }
 }

@@ -31,12 +31,8 @@ class Finding {
     if (inOrder || sector === this.end) this.flush();
   }
   flush(): void {
-    if (this.start >= 0)
-      logLine(
-        this.peerDevice,
-        'warning',
-        `${this.text}: start=${this.start}, size=${this.end - this.start} (sectors)`,
-      );
+    const { peerDevice, text, start, end } = this;
+    if (start >= 0) logLine(peerDevice, 'warning', `${text}: start=${start}, size=${end - start} (sectors)`);
     this.start = this.end = -1;
   }
 }
@@ -54,8 +50,8 @@ export abstract class VerifyTally {
   private found = 0;
   /** Blocks of pieces that have no result yet. */
   private closerLeft = 0;
-  private readonly outOfSync: Finding;
-  private readonly tooBusy: Finding;
+  private readonly outOfSync = new Finding(this.peerDevice, 'Out of sync');
+  private readonly tooBusy = new Finding(this.peerDevice, 'Skipped verify, too busy');
 
   constructor(readonly peerDevice: PeerDevice) {
     const { io, device, resource } = peerDevice;
@@ -65,8 +61,6 @@ export abstract class VerifyTally {
     this.total = this.left = Math.max(0, Math.ceil((this.stop - this.position) / BLOCK_SECTORS));
     this.startTime = resource.host.ports.scheduler.now();
     this.samples = new ProgressSamples(this.startTime, this.left);
-    this.outOfSync = new Finding(peerDevice, 'Out of sync');
-    this.tooBusy = new Finding(peerDevice, 'Skipped verify, too busy');
   }
 
   protected moveTo(sector: number): void {
@@ -110,11 +104,8 @@ export abstract class VerifyTally {
     const seconds = Math.max(1, Math.floor((resource.host.ports.scheduler.now() - this.startTime) / 1000));
     const how = this.skipped > 0 ? ` but ${this.skipped} 4k blocks skipped` : '';
     const rate = Math.floor((this.total * 4) / seconds);
-    logLine(
-      peerDevice,
-      'info',
-      `Online verify done${how} (total ${seconds} sec; paused 0 sec; ${rate} K/sec)`,
-    );
+    const timing = `total ${seconds} sec; paused 0 sec; ${rate} K/sec`;
+    logLine(peerDevice, 'info', `Online verify done${how} (${timing})`);
     if (this.found > 0) {
       logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
       runHelper('out-of-sync', peerDevice);

@@ -10,7 +10,7 @@ import { isConnected } from '../../facts/derived';
 import { isBlocked, writableBacking } from '../../facts/may-write';
 import { awaitsLossOfDisk, hasLostWrites } from '../../facts/unflushed-writes';
 import { type OpenedBy, type WaitingFlush } from '../../model/io-state';
-import { wantsBitmap, type Device } from '../../model/objects';
+import { type Device, type Resource, wantsBitmap } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
@@ -20,10 +20,18 @@ import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
 import { mayHaveLostCache, noteFlushFailed } from './own-cache';
 
-export class AppFlush implements WaitingFlush, Task {
+/** Re-evaluates the flushes that have not completed. Call it after changing anything that they wait for. */
+export function lookAtFlushes({ io }: Resource): void {
+  if (io.flushes.length === 0) return;
+  for (const flush of io.flushes.slice()) flush.look();
+}
+
+export class AppFlush implements WaitingFlush, DiskWaiter, Task {
   /** Position in the write stream: the writes completed before this flush lie before it, unless they have been resent since. */
-  private readonly askedAt: number;
-  private local: LocalFlush | undefined;
+  private readonly askedAt = this.device.io.completedUpTo;
+  /** The disk that was flushed, and the result: undefined while that flush is in flight, during which the disk stays attached. */
+  private flushed: BackingDevice | undefined;
+  private localError: ErrnoCode | undefined;
   /** Undefined until the flush completes. */
   private error: ErrnoCode | undefined;
 
@@ -31,12 +39,7 @@ export class AppFlush implements WaitingFlush, Task {
     private readonly device: Device,
     private readonly opener: OpenedBy,
     private readonly waiter: IoWaiter,
-  ) {
-    this.askedAt = device.io.completedUpTo;
-  }
-  private get upTo(): number {
-    return Math.max(this.askedAt, this.device.io.repeatedUpTo);
-  }
+  ) {}
   start(): void {
     const { resource } = this.device;
     resource.io.flushes.push(this);
@@ -74,14 +77,28 @@ export class AppFlush implements WaitingFlush, Task {
   private localOutcome(): ErrnoCode | undefined {
     const backing = writableBacking(this.device);
     if (backing === undefined) return Errno.EIO;
-    if (this.local?.backing !== backing) this.local = new LocalFlush(this.device, backing, this);
-    const { error } = this.local;
+    if (this.flushed !== backing) {
+      this.flushed = backing;
+      this.localError = undefined;
+      backing.hold();
+      backing.dataDisk.flush(this);
+    }
+    const error = this.localError;
     // After any error but "unsupported" the disk is about to be detached, and the flush waits for that.
     return error === 0 || (error !== undefined && flushUnsupported(error)) ? error : undefined;
   }
 
+  onDiskDone(error: ErrnoCode): void {
+    const { flushed } = this;
+    this.localError = error;
+    handleFlushError(this.device, error);
+    this.look();
+    flushed?.release();
+  }
+
   private outcomeWithPeers(localError: ErrnoCode): ErrnoCode | undefined {
-    const { device, upTo } = this;
+    const { device } = this;
+    const upTo = Math.max(this.askedAt, device.io.repeatedUpTo);
     const own = bitOf(device.resource.nodeId);
     let holding = localError === 0 ? own : 0;
     let lacking = (mayHaveLostCache(device) ? own : 0) | absentSincePromotion(device);
@@ -110,24 +127,4 @@ function absentSincePromotion({ resource, hasWritten, backing, options, peerDevi
   for (const peer of peerDevices)
     if (wantsBitmap(peer) && peer.now.pdsk !== DiskState.UpToDate) absent |= bitOf(peer.peerNodeId);
   return absent;
-}
-
-/** The flush of our own disk. */
-class LocalFlush implements DiskWaiter {
-  /** Undefined while the flush is in flight. */
-  error: ErrnoCode | undefined;
-  constructor(
-    private readonly device: Device,
-    readonly backing: BackingDevice,
-    private readonly flush: AppFlush,
-  ) {
-    backing.hold();
-    backing.dataDisk.flush(this);
-  }
-  onDiskDone(error: ErrnoCode): void {
-    this.error = error;
-    handleFlushError(this.device, error);
-    this.flush.look();
-    this.backing.release();
-  }
 }

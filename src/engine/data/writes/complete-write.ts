@@ -16,10 +16,10 @@ import { setLackingBits } from '../../out-of-sync/resynced-blocks';
 import { Errno, type ErrnoCode } from '../../ports';
 import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from '../../send/transfer-log';
 import { wakeConflicts } from '../conflicts';
+import { lookAtFlushes } from './app-flush';
 import { confirmedDevices, isWithheld, stopAwaitingConfirmation } from './confirm-uuid';
 import { completeFlushes } from './flush-requests';
 import { mayNotBeRetained, becameSafe, retainData, retainForResend } from './retained-data';
-import { lookAtFlushes } from './waiting-flushes';
 import { completionGate, type Verdict } from '../../facts/completion-gate';
 import { askForNewUuid, isAnyDiskAttaching } from '../../uuid/create-needed-uuid';
 

@@ -67,7 +67,7 @@ export function confirmedDevices(resource: Resource): Device[] {
   const confirmed = resource.devices.filter(
     (device) =>
       device.io.unconfirmedUuid !== undefined &&
-      (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWithheld(device))) &&
+      (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWritesInLog(device))) &&
       !resource.isSuspended &&
       hasUpToDateDisk(device) &&
       !device.peerDevices.some(holdsUpConfirmation),
@@ -80,7 +80,7 @@ export function confirmedDevices(resource: Resource): Device[] {
   }
   return confirmed;
 }
-function hasWithheld(device: Device): boolean {
+export function hasWritesInLog(device: Device): boolean {
   for (let request = device.resource.io.logHead; request; request = request.next)
     if (request.device === device) return true;
   return false;

@@ -3,6 +3,7 @@ import { type Device, type Resource } from '../../model/objects';
 import { startNewEpoch } from '../../send/transfer-log';
 import { connectedNodes } from './complete-write';
 import { awaitsLossOfDisk } from '../../facts/unflushed-writes';
+import { hasWritesInLog } from './confirm-uuid';
 
 const LOOK_AGAIN_MILLISECONDS = 5;
 
@@ -17,13 +18,6 @@ export function writesGoOn(resource: Resource): boolean {
   return false;
 }
 
-function hasWritesUnderWay(device: Device): boolean {
-  if (device.resource.isSuspended) return writesGoOn(device.resource);
-  for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device) return true;
-  return false;
-}
-
 /**
  * Blocks new writes, and calls `done` when those in flight have finished, barrier acks included; writes that a suspended resource retains
  * are not waited for. Returns the function that unblocks writes.
@@ -34,7 +28,8 @@ export function drainWrites(device: Device, done: () => void): () => void {
   const release = holdRequests(device);
   const look = (): void => {
     startNewEpoch(resource);
-    if (!hasWritesUnderWay(device) && !awaitsLossOfDisk(device)) done();
+    const isBusy = resource.isSuspended ? writesGoOn(resource) : hasWritesInLog(device);
+    if (!isBusy && !awaitsLossOfDisk(device)) done();
     else scheduler.after(LOOK_AGAIN_MILLISECONDS, { onTimer: look });
   };
   scheduler.soon({ run: look });

@@ -5,10 +5,10 @@ import { type Connection, type PeerDevice, type Resource } from '../../model/obj
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { forgetSentTo } from '../../send/transfer-log';
+import { lookAtFlushes } from './app-flush';
 import { connectedNodes, retire, settle } from './complete-write';
 import { noteLostCopies } from './own-cache';
 import { retainForResend } from './retained-data';
-import { lookAtFlushes } from './waiting-flushes';
 import { type PeerDeviceChange } from '../../model/state-change';
 
 /** Treats every write that is not yet durable on the peer as failed there. */

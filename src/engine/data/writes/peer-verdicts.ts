@@ -4,10 +4,10 @@ import { type Connection, type PeerDevice } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { noteRefusedWrite } from '../../uuid/note-node-data';
+import { lookAtFlushes } from './app-flush';
 import { completeConfirmed, settle } from './complete-write';
 import { noteConfirmation } from './confirm-uuid';
 import { peerLostWrite } from './retained-data';
-import { lookAtFlushes } from './waiting-flushes';
 
 /** `received`: protocol B; `written`: protocol C; `in-sync`: written, and the bits may be cleared; `failed`: P_NEG_ACK. */
 export type PeerVerdict = 'received' | 'written' | 'in-sync' | 'failed';

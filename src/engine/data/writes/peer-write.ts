@@ -3,7 +3,6 @@
  * for the end of the previous epoch, goes to disk, is acknowledged, and is kept until the peer ack.
  */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { type Basis } from '../../../metadata/bitmap-basis';
 import { DP } from '../../../wire/packets';
 import { type ExtentWaiter } from '../../disk/activity-log';
 import { type BackingDevice } from '../../disk/backing-device';
@@ -17,31 +16,19 @@ import { clearByReport, clearWritten } from '../../out-of-sync/clear-bits';
 import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
 import { takesOurBits } from '../../out-of-sync/set-bits';
 import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
-import { sendBlockAck, sendOutOfSync } from '../../send/packet-sender';
+import { sendOutOfSync } from '../../send/packet-sender';
 import { notePosition } from '../../state/peer-reports';
+import { type BlockRequest, sendAck } from '../block-packets';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
 import { type LocalWrite, writeLocally } from '../disk/local-write';
 import { releaseBuffer, takeBuffer } from './receive-buffers';
 import { finishEpochs } from './receive-epochs';
 
-export const newEpoch = (): ReceiveEpoch => ({
-  barrier: undefined,
-  size: 0,
-  active: 0,
-  flushing: false,
-  held: [],
-  cached: [],
-});
-
-export interface ReceivedWrite {
+export interface ReceivedWrite extends BlockRequest {
   readonly operation: WriteOperation;
-  readonly sector: number;
-  readonly sectors: number;
   /** May be a view of received bytes. */
   readonly data: Uint8Array;
-  readonly idHigh: number;
-  readonly idLow: number;
   /** DP. */
   readonly flags: number;
 }
@@ -65,13 +52,13 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   /** Node ids (bits) whose out-of-sync bits for this write were already set when we began to resync them. */
   private bitsSetFor = 0;
   private readonly flags: number;
-  private readonly idHigh: number;
-  private readonly idLow: number;
-  private readonly life: number;
+  readonly idHigh: number;
+  readonly idLow: number;
+  private readonly life = this.peerDevice.connection.io.life;
   /** The UUID at the write's arrival. Its peer ack may come after the next current UUID. */
-  private readonly uuid: Basis;
+  private readonly uuid = presentBasis(this.peerDevice.device);
   /** The device's count of resync writes when this write arrived. */
-  private readonly resyncWrites: number;
+  private readonly resyncWrites = this.peerDevice.device.io.resyncWrites;
   /** Keeps the receive buffer with the data from being reused. */
   private retained: Retained | undefined;
 
@@ -84,15 +71,12 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.operation = received.operation;
     this.sector = received.sector;
     this.sectors = received.sectors;
-    this.resyncWrites = peerDevice.device.io.resyncWrites;
     const { data } = received;
     if (data.length >= LARGE) this.retained = peerDevice.device.resource.host.ports.network.retain?.(data);
     this.data = data.length === 0 ? NO_DATA : this.retained === undefined ? pooledCopy(data) : data;
     this.flags = received.flags;
     this.idHigh = received.idHigh;
     this.idLow = received.idLow;
-    this.life = peerDevice.connection.io.life;
-    this.uuid = presentBasis(peerDevice.device);
   }
 
   get fua(): boolean {
@@ -121,22 +105,16 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     if (this.backing.activityLog.begin(this.sector, this.sectors, this)) this.afterExtents();
   }
   onExtentsActive(error: ErrnoCode): void {
-    if (error === 0) this.afterExtents();
-    else {
-      this.holdsExtents = false;
-      this.finish(error);
-    }
+    if (error === 0) return this.afterExtents();
+    this.holdsExtents = false;
+    this.finish(error);
   }
   private afterExtents(): void {
+    const { io, resource } = this.peerDevice.connection;
     // Unless write ordering is `none`, a write waits until the previous epoch has finished.
-    if (this.mustHold()) this.epoch.held.push(this);
+    if (io.epochs[0] !== this.epoch && resource.io.writeOrdering !== 'none' && this.alive)
+      this.epoch.held.push(this);
     else this.retryAfterConflict();
-  }
-  private mustHold(): boolean {
-    const { connection } = this.peerDevice;
-    return (
-      connection.io.epochs[0] !== this.epoch && connection.resource.io.writeOrdering !== 'none' && this.alive
-    );
   }
   /**
    * The connection was lost before the write was submitted. It was never acknowledged as written, so it must not count when the remaining
@@ -148,35 +126,21 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     // Our disk has nothing that the sender lacks. A bit for it would make us the sync source after its crash.
     this.finish(Errno.EIO, this.peerDevice.bitmapSlot);
   }
-  /** Called when the previous epoch has finished. */
-  release(): void {
-    this.retryAfterConflict();
-  }
   retryAfterConflict(): void {
-    const { device } = this.peerDevice;
+    const { device, now, bitmapSlot } = this.peerDevice;
     if (!this.alive) return this.cancel();
     const { intervals, conflicts } = device.io;
     if (intervals.mustWait(this, CONFLICTING) || intervals.find(this.sector, this.sectors, RESYNC_ON_DISK))
       return void conflicts.push(this);
     this.stage = 'on-disk';
     noteOverwritten(device, this, this.peerDevice);
-    this.rememberForDisklessSender();
+    // The sender has no usable disk: its disk will lack this write when it is attached again.
+    if (now.pdsk < DiskState.Inconsistent && bitmapSlot >= 0)
+      this.backing.bitmap.setRange(bitmapSlot, this.sector, this.sectors);
     device.io.countWritten(this.sectors);
-    this.acknowledgeReceipt();
+    // Protocol B. The ack is sent only now, because a write that still waits is dropped if the connection is lost.
+    if (this.flags & DP.SEND_RECEIVE_ACK) sendAck(this.peerDevice, 'P_RECV_ACK', this);
     writeLocally(device, this.backing, this, this);
-  }
-  /** Protocol B. The ack is sent only on submission, because a write that still waits is dropped if the connection is lost. */
-  private acknowledgeReceipt(): void {
-    const { peerDevice, sector, sectors, flags, idHigh, idLow } = this;
-    if (flags & DP.SEND_RECEIVE_ACK)
-      sendBlockAck(peerDevice, 'P_RECV_ACK', sector, idHigh, idLow, sectors * 512);
-  }
-
-  /** The sender has no usable disk: its disk will lack this write when it is attached again. */
-  private rememberForDisklessSender(): void {
-    const { now, bitmapSlot } = this.peerDevice;
-    if (now.pdsk >= DiskState.Inconsistent || bitmapSlot < 0) return;
-    this.backing.bitmap.setRange(bitmapSlot, this.sector, this.sectors);
   }
 
   onDiskDone(error: ErrnoCode): void {
@@ -228,16 +192,14 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.acknowledge();
   }
   private acknowledge(): void {
-    const { peerDevice, sector, sectors, flags, idHigh, idLow } = this;
-    const ack = (name: 'P_WRITE_ACK' | 'P_NEG_ACK' | 'P_RS_WRITE_ACK' | 'P_WRITE_ACK_IN_SYNC'): void =>
-      sendBlockAck(peerDevice, name, sector, idHigh, idLow, sectors * 512);
+    const { peerDevice } = this;
     // A failed write is reported under protocol A and B, too: otherwise the barrier ack that follows would count it as written.
-    if (this.stage === 'failed') ack('P_NEG_ACK');
-    else if ((flags & DP.SEND_WRITE_ACK) === 0) return;
-    else if (this.clearsBits()) {
-      clearWritten(this.backing.bitmap, peerDevice.bitmapSlot, this);
-      ack(peerDevice.connection.capabilities.hasBlockIds ? 'P_WRITE_ACK_IN_SYNC' : 'P_RS_WRITE_ACK');
-    } else ack('P_WRITE_ACK');
+    if (this.stage === 'failed') return sendAck(peerDevice, 'P_NEG_ACK', this);
+    if ((this.flags & DP.SEND_WRITE_ACK) === 0) return;
+    if (!this.clearsBits()) return sendAck(peerDevice, 'P_WRITE_ACK', this);
+    clearWritten(this.backing.bitmap, peerDevice.bitmapSlot, this);
+    const { hasBlockIds } = peerDevice.connection.capabilities;
+    sendAck(peerDevice, hasBlockIds ? 'P_WRITE_ACK_IN_SYNC' : 'P_RS_WRITE_ACK', this);
   }
   private clearsBits(): boolean {
     const { now, bitmapSlot } = this.peerDevice;
@@ -261,10 +223,6 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.bitsSetFor |= 1 << target.peerNodeId;
   }
 
-  releaseExtents(): void {
-    if (this.holdsExtents) this.backing.activityLog.end(this.sector, this.sectors);
-    this.holdsExtents = false;
-  }
   /**
    * The nodes of `mask` have this write, others may not (engine.md 10.5). Where a bit is set for the Primary itself, our blocks have
    * changed since the write, so no bit is cleared there.
@@ -295,7 +253,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     }
     for (let slot = 0; slot < bitmap.slots; slot++)
       if ((taken & (1 << slot)) === 0) bitmap.setRange(slot, sector, sectors);
-    this.releaseExtents();
+    if (this.holdsExtents) backing.activityLog.end(sector, sectors);
+    this.holdsExtents = false;
   }
 }
 

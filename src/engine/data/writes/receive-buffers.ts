@@ -14,7 +14,7 @@ export function takeBuffer(connection: Connection, bytes: number): void {
   io.bufferedBytes += bytes;
   if (options.protocol === 'C' || !isOverLimit(connection)) return;
   link.pauseData();
-  io.bufferPause = { generation: link.generation, timer: resumeAfter(connection, PATIENCE) };
+  io.bufferPause = { generation: link.generation, timer: resumeLater(connection) };
 }
 
 export function releaseBuffer(connection: Connection, bytes: number): void {
@@ -22,12 +22,12 @@ export function releaseBuffer(connection: Connection, bytes: number): void {
   io.bufferedBytes -= bytes;
   if (io.bufferPause === undefined) return;
   io.bufferPause.timer.cancel();
-  if (isOverLimit(connection)) io.bufferPause.timer = resumeAfter(connection, PATIENCE);
+  if (isOverLimit(connection)) io.bufferPause.timer = resumeLater(connection);
   else resume(connection);
 }
 
-const resumeAfter = (connection: Connection, wait: number) =>
-  connection.resource.host.ports.scheduler.after(wait, { onTimer: () => resume(connection) });
+const resumeLater = (connection: Connection) =>
+  connection.resource.host.ports.scheduler.after(PATIENCE, { onTimer: () => resume(connection) });
 
 /** Resumes in a separate task, because a write may finish while a packet is being handled. */
 function resume(connection: Connection): void {

@@ -1,25 +1,11 @@
 /** Epochs on the receiving side: when a barrier may be acknowledged (engine.md 10.7). */
 import { ConnectionState, DiskState } from '../../../control/contract/states';
-import { type BackingDevice } from '../../disk/backing-device';
 import { DiskBatch } from '../../disk/disk-batch';
 import { type ReceiveEpoch } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
-import { type Connection, type Device, type Resource } from '../../model/objects';
+import { type Connection, type Resource } from '../../model/objects';
 import { sendBarrierAck } from '../../send/packet-sender';
-import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
-
-interface AttachedDisk {
-  readonly device: Device;
-  readonly backing: BackingDevice;
-}
-function attached(resource: Resource): AttachedDisk[] {
-  const disks: AttachedDisk[] = [];
-  for (const device of resource.devices) {
-    const { backing, now } = device;
-    if (backing && now.disk >= DiskState.Attaching) disks.push({ device, backing });
-  }
-  return disks;
-}
+import { flushData, flushUnsupported } from '../disk/disk-errors';
 
 /** The strongest write ordering that all attached disks allow. `disk-barrier` is implemented by flushes. */
 function allowedOrdering({ devices }: Resource): 'none' | 'drain' | 'flush' {
@@ -75,19 +61,14 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     }
     io.endDiskIo();
   });
-  const disks = attached(resource);
-  for (const { device, backing } of disks) {
-    backing.hold();
+  let hasDisk = false;
+  for (const device of resource.devices) {
+    if (device.backing === undefined || device.now.disk < DiskState.Attaching) continue;
+    hasDisk = true;
     const waiter = batch.add();
-    backing.dataDisk.flush({
-      onDiskDone: (error) => {
-        handleFlushError(device, error);
-        waiter.onDiskDone(error);
-        backing.release();
-      },
-    });
+    flushData(device, device.backing, (error) => waiter.onDiskDone(error));
   }
-  if (disks.length > 0) batch.started();
+  if (hasDisk) batch.started();
   else resource.host.ports.scheduler.soon({ run: () => batch.started() });
 }
 
@@ -105,5 +86,5 @@ function retire(connection: Connection, epoch: ReceiveEpoch, barrier: number): v
   if (epoch.size > 0) sendBarrierAck(connection, barrier, epoch.size);
   const held = io.epochs[0]?.held;
   if (held === undefined || held.length === 0) return;
-  for (const write of held.splice(0)) write.release();
+  for (const write of held.splice(0)) write.retryAfterConflict();
 }

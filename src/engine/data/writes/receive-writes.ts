@@ -10,30 +10,31 @@ import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type HandlerResult } from '../../model/packet-handler';
 import { peerFault, type PeerFault } from '../../model/peer-fault';
+import { type SectorRange } from '../../model/sector-range';
 import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
-import { forgetSentDagtag, sendBlockAck } from '../../send/packet-sender';
+import { forgetSentDagtag } from '../../send/packet-sender';
 import { noteRecentWrite } from '../../send/transfer-log';
 import { notePosition } from '../../state/peer-reports';
+import { sendAck } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
-import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
-import { dagtagReached, forgetReadsFor } from '../reads/peer-read';
+import { flushData, flushUnsupported } from '../disk/disk-errors';
+import { dagtagReached, releaseReads } from '../reads/peer-read';
 import { loseReads } from '../reads/read-request';
 import { dropRequests } from '../resync/resync-answers';
 import { forgetVerify } from '../verify/verify-run';
 import { connectionLost } from './lost-peer-writes';
-import { abandonPeerWrite, IncomingWrite, newEpoch, type ReceivedWrite, setUnackedBits } from './peer-write';
+import { abandonPeerWrite, IncomingWrite, type ReceivedWrite, setUnackedBits } from './peer-write';
 import { finishEpochs } from './receive-epochs';
 import { reviewRetainedWrites } from './retained-writes';
 
-function openEpoch(connection: Connection): ReceiveEpoch {
-  const { epochs } = connection.io;
-  const last = epochs[epochs.length - 1];
-  if (last) return last;
-  const epoch = newEpoch();
-  epochs.push(epoch);
+function addEpoch({ io }: Connection): ReceiveEpoch {
+  const epoch = { barrier: undefined, size: 0, active: 0, flushing: false, held: [], cached: [] };
+  io.epochs.push(epoch);
   return epoch;
 }
+const openEpoch = (connection: Connection): ReceiveEpoch =>
+  connection.io.epochs.at(-1) ?? addEpoch(connection);
 
 /** P_DATA, P_TRIM, P_ZEROES; `data` may be a view of received bytes. */
 export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerResult {
@@ -59,13 +60,11 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   const backing = writableBacking(device);
   if (backing === undefined) {
     connection.io.droppedWrites = true;
-    sendBlockAck(peerDevice, 'P_NEG_ACK', sector, packet.idHigh, packet.idLow, sectors * 512);
+    sendAck(peerDevice, 'P_NEG_ACK', packet);
     return 'ok';
   }
-  const rival = connection.options.allowTwoPrimaries
-    ? overlapsOwnWrite(peerDevice, sector, sectors)
-    : undefined;
-  if (rival !== undefined) return rival;
+  const own = connection.options.allowTwoPrimaries && device.io.intervals.find(sector, sectors, APP_WRITES);
+  if (own) return concurrentWrites(peerDevice, own, packet);
   if (connection.now.peerRole === Role.Unknown) backing.setPrimaryFlag();
   epoch.active++;
   io.countReceived(sectors);
@@ -77,10 +76,8 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   return 'ok';
 }
 /** Before 8.4.3 a flush comes as a write without data. A barrier has preceded it if any write has completed since the last one. */
-function receiveFlush(
-  peerDevice: PeerDevice,
-  { sector, idHigh, idLow, flags }: ReceivedWrite,
-): HandlerResult {
+function receiveFlush(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerResult {
+  const { flags } = packet;
   const { device, connection } = peerDevice;
   const { life } = connection.io;
   const epoch = openEpoch(connection);
@@ -90,20 +87,12 @@ function receiveFlush(
   const finish = (ok: boolean): void => {
     if (life !== connection.io.life) return;
     const name = !ok ? 'P_NEG_ACK' : flags & DP.SEND_WRITE_ACK ? 'P_WRITE_ACK' : 'P_RECV_ACK';
-    if (!ok || flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK))
-      sendBlockAck(peerDevice, name, sector, idHigh, idLow, 0);
+    if (!ok || flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK)) sendAck(peerDevice, name, packet);
     epoch.active--;
     finishEpochs(connection);
   };
   if (backing === undefined) finish(false);
-  backing?.hold();
-  backing?.dataDisk.flush({
-    onDiskDone: (error) => {
-      handleFlushError(device, error);
-      finish(error === 0 || flushUnsupported(error));
-      backing.release();
-    },
-  });
+  else flushData(device, backing, (error) => finish(error === 0 || flushUnsupported(error)));
   return 'ok';
 }
 
@@ -116,12 +105,9 @@ function refuseLateWrite(connection: Connection): HandlerResult {
   connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   return 'handled-drop';
 }
-function overlapsOwnWrite(peerDevice: PeerDevice, sector: number, sectors: number): PeerFault | undefined {
-  const own = peerDevice.device.io.intervals.find(sector, sectors, APP_WRITES);
-  if (own === undefined) return undefined;
-  const local = `local=${own.sector}s +${own.sectors * 512}`;
-  const remote = `remote=${sector}s +${sectors * 512}`;
-  const text = `Concurrent writes detected: ${local}, ${remote}`;
+function concurrentWrites(peerDevice: PeerDevice, ...writes: SectorRange[]): PeerFault {
+  const [local, remote] = writes.map(({ sector, sectors }) => `${sector}s +${sectors * 512}`);
+  const text = `Concurrent writes detected: local=${local}, remote=${remote}`;
   return peerFault(peerDevice, 'concurrent-writes', text, 'alert');
 }
 
@@ -137,11 +123,10 @@ export function receiveDagtag(connection: Connection, dagtag: number): void {
 
 /** P_BARRIER closes the epoch that is open. */
 export function receiveBarrier(connection: Connection, barrier: number): void {
-  const { epochs } = connection.io;
   const epoch = openEpoch(connection);
   if (epoch.size === 0) return;
   epoch.barrier = barrier;
-  epochs.push(newEpoch());
+  addEpoch(connection);
   finishEpochs(connection);
 }
 
@@ -197,7 +182,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
   // Writes that waited for an earlier epoch were never acknowledged, so they are cancelled.
   for (const epoch of io.epochs.splice(0)) for (const write of epoch.held.splice(0)) write.cancel();
   for (const read of io.dagtagWaiters.splice(0)) read.begin();
-  for (const other of resource.connections) forgetReadsFor(connection, other.io.dagtagWaiters);
+  releaseReads(resource, (reader) => reader.connection === connection);
   // Requests that wait for an overlapping one are cancelled: that may be a write which itself waits for this connection to end.
   for (const { device } of connection.peerDevices) wakeConflicts(device);
   io.whenDiskIsIdle(resource.host.ports.scheduler, () => {

@@ -1,6 +1,6 @@
 /** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
 import { ConnectionState, ReplicationState } from '../../../control/contract/states';
-import { isSuspended, isSyncTarget } from '../../facts/derived';
+import { isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { ReadRequest } from '../../model/read-request';
@@ -11,17 +11,14 @@ import { stopWaitingForWrites } from '../reads/peer-read';
 import { forgetReadLease } from '../reads/read-lease';
 import { startRead } from '../reads/read-request';
 import { resendRetained, startWrite } from './admit-write';
+import { lookAtFlushes } from './app-flush';
 import { completeConfirmed, completionWithheld } from './complete-write';
 import { noteUuidConfirmed } from './confirm-uuid';
 import { forgetUnflushed, loseRequests } from './lost-peer-writes';
 import { followOwnCache } from './own-cache';
 import { noteAttachedDisk, noteNewTarget, resendRequests } from './resend-writes';
 import { restartAllWrites, reviewRetainedWrites } from './retained-writes';
-import { lookAtFlushes } from './waiting-flushes';
 import { reviewHeldForUuid } from './retained-data';
-
-const waitsForBitmap = (repl: ReplicationState): boolean =>
-  repl === ReplicationState.WFBitMapS || repl === ReplicationState.WFBitMapT;
 
 /** Waiting requests are looked at again; retained writes are resent or given up. */
 export function stateCommitted(change: StateChange): void {
@@ -40,7 +37,7 @@ export function stateCommitted(change: StateChange): void {
       // Not for a connect, which commits some time after the comparison: there the compared UUID counts.
       if (after.repl === WFBitMapT && before.repl !== WFBitMapT && before.repl !== Off)
         noteHandshakeUuid(peerDevice);
-      if (waitsForBitmap(before.repl) && after.repl <= ReplicationState.Established) {
+      if (isBitmapExchange(before.repl) && after.repl <= ReplicationState.Established) {
         // The bitmap exchange was aborted (a disk was lost): the next one starts from the beginning.
         peerDevice.session.peerBitmap.endTransfer();
         peerDevice.session.peerBitmap.awaitNext();

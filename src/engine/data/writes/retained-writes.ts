@@ -13,8 +13,7 @@ export function reviewRetainedWrites(resource: Resource): void {
   if (!resource.isSuspended || resource.io.logHead === undefined) return;
   const areToFail =
     resource.now.role !== Role.Primary || resource.devices.every(({ admission }) => admission === 'fails');
-  if (!areToFail && !holdUpResync(resource)) return;
-  restartAllWrites(resource);
+  if (areToFail || holdUpResync(resource)) restartAllWrites(resource);
 }
 
 /** Quorum returns only when a resync ends, and the resync waits for every write in the transfer log: a deadlock. */
@@ -32,10 +31,8 @@ const holdUpResync = ({ now, requiresCopies, devices }: Resource): boolean =>
 
 /** A peer that was given up counts as UpToDate again: it has to get every write that has not completed. */
 export function restartAllWrites(resource: Resource): void {
-  restartWrites(
-    resource,
-    resource.connections.filter((connection) => !isConnected(connection)),
-  );
+  const lost = resource.connections.filter((connection) => !isConnected(connection));
+  restartWrites(resource, lost);
 }
 
 /** The peer is about to be deleted. */

@@ -112,17 +112,6 @@ function hasOurBits({ now: { repl }, io, device, resource }: PeerDevice): boolea
   return device.peerDevices.length === 1 && (resource.io.logHead?.dagtag ?? Infinity) > io.replicatedUpTo;
 }
 
-/**
- * A resync reply must not wait for the peers' acks: its source holds our write until that reply is acknowledged
- * (peer-read.ts `release`).
- */
-function settleLocally(request: WriteRequest): void {
-  settle(request);
-  if (request.completed) return;
-  request.intervalKind = IntervalKind.AppWriteWaiting;
-  wakeConflicts(request.device);
-}
-
 export function localDone(request: WriteRequest, error: ErrnoCode): void {
   const { backing, device } = request;
   request.onOwnDisk = error === 0 && backing?.aborted !== true ? 'written' : 'no';
@@ -132,5 +121,9 @@ export function localDone(request: WriteRequest, error: ErrnoCode): void {
     handleDiskError(device, 'drbd_request_endio', request.fua ? 'meta-data' : 'data');
   }
   backing?.release();
-  settleLocally(request);
+  settle(request);
+  if (request.completed) return;
+  // A resync reply must not wait for the peers' acks: its source holds our write until that reply is acknowledged (peer-read.ts).
+  request.intervalKind = IntervalKind.AppWriteWaiting;
+  wakeConflicts(device);
 }
