@@ -156,6 +156,8 @@ export class DeviceIo {
   cachedMark = 0;
   /** Completed writes are on no reachable disk, so the next flush fails. `unless-found`: a disk that returns may have them. */
   flushFails: 'unless-found' | 'once' | undefined;
+  /** `OpenedBy.flushFails` of an opener from before a restart. It is not known which, so it holds for all until a flush has failed. */
+  flushErrorOwed = false;
   /** Completed writes that are to be resent when a peer returns, oldest first (retained-data.ts). */
   readonly toResend: WriteRequest[] = [];
   /** The last retained writes: durable on the reachable peers, but held until a new current UUID is stored there too. */

@@ -1,7 +1,7 @@
 /** Restores what a resource knew before a restart of its daemon, beyond what its meta-data hold. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { noteDroppedWrite } from '../data/writes/own-cache';
+import { noteDroppedWrite, noteOwedFlushError } from '../data/writes/own-cache';
 import { servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
@@ -72,7 +72,11 @@ export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): 
 /** The application has yet to learn that completed writes may be lost. */
 export function recallDroppedWrites({ devices }: Resource, record: ResourceRecord): void {
   if (!isInUse(record.snapshot)) return;
-  for (const device of devices) if (volumeOf(record, device.minor)?.flushFails) noteDroppedWrite(device);
+  for (const device of devices) {
+    const volume = volumeOf(record, device.minor);
+    if (volume?.flushFails) noteDroppedWrite(device);
+    if (volume?.flushErrorOwed) noteOwedFlushError(device);
+  }
 }
 
 export function recallVotes({ connections }: Resource, { votes }: ResourceRecord): void {

@@ -26,6 +26,8 @@ export interface VolumeRecord {
   readonly flushFails?: true;
   /** The disk has every write that it has acknowledged, if only in its cache. */
   readonly hasAllWrites?: true;
+  /** A flush has reported lost writes, but not yet to every writer. */
+  readonly flushErrorOwed?: true;
 }
 export interface ResourceRecord {
   readonly snapshot: ResourceSnapshot;
@@ -55,14 +57,15 @@ const resendsOnlyCopy = ({ io, now, peerDevices }: Device): boolean =>
 
 function volumeRecord(device: Device): VolumeRecord {
   const { minor, exposedUuid, backing, io } = device;
-  const isUnreported = io.flushFails !== undefined || [...io.openFiles].some((file) => file.flushFails);
+  const isOwed = io.flushErrorOwed || io.openFiles.some((file) => file.flushFails);
   return {
     minor,
     exposedUuid: toHex64(exposedUuid),
     ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
     disks: backing === undefined ? [] : diskRecords(backing),
     ...(backing && !device.mayLackWrites && { hasAllWrites: true }),
-    ...((isUnreported || resendsOnlyCopy(device)) && { flushFails: true }),
+    ...((io.flushFails !== undefined || resendsOnlyCopy(device)) && { flushFails: true }),
+    ...(isOwed && { flushErrorOwed: true }),
   };
 }
 

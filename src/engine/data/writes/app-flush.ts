@@ -18,7 +18,7 @@ import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
-import { mayHaveLostCache, noteFlushFailed } from './own-cache';
+import { failsEveryFlush, mayHaveLostCache, noteFlushFailed } from './own-cache';
 
 /** Re-evaluates the flushes that have not completed. Call it after changing anything that they wait for. */
 export function lookAtFlushes({ io }: Resource): void {
@@ -67,7 +67,7 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     const { device } = this;
     if (device.admission === 'fails') return Errno.EIO;
     if (isBlocked(device)) return undefined;
-    if (device.io.flushFails !== undefined || this.opener.flushFails) return Errno.EIO;
+    if (failsEveryFlush(device) || this.opener.flushFails) return Errno.EIO;
     const localError = this.localOutcome();
     // A Secondary has written nothing that another node could lack.
     if (localError === undefined || device.resource.now.role !== Role.Primary) return localError;

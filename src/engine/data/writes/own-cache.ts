@@ -71,6 +71,7 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   const { io, resource } = device;
   if (resource.now.role !== Role.Primary) {
     io.flushFails = undefined;
+    io.flushErrorOwed = false;
     io.cachedOn = undefined;
     return;
   }
@@ -102,11 +103,18 @@ export function noteDroppedWrite({ io, resource }: Device): void {
   io.flushFails = 'once';
   resource.host.settings.onRecordChanged?.(resource.name);
 }
+/** Reads go on, since one flush has reported the loss already. */
+export function noteOwedFlushError({ io }: Device): void {
+  io.flushErrorOwed = true;
+}
+export const failsEveryFlush = ({ io }: Device): boolean => io.flushFails !== undefined || io.flushErrorOwed;
+
 /** This opener has seen the error, so its later flushes may succeed. The lost writes may be those of any other writer. */
-export function noteFlushFailed({ io, resource }: Device, opener: OpenedBy): void {
-  if (io.flushFails !== undefined) for (const file of io.openFiles) file.flushFails ||= file.writable;
-  if (io.flushFails !== undefined || opener.flushFails)
-    resource.host.settings.onRecordChanged?.(resource.name);
+export function noteFlushFailed(device: Device, opener: OpenedBy): void {
+  const { io, resource } = device;
+  if (failsEveryFlush(device)) for (const file of io.openFiles) file.flushFails ||= file.writable;
+  if (failsEveryFlush(device) || opener.flushFails) resource.host.settings.onRecordChanged?.(resource.name);
   io.flushFails = undefined;
+  io.flushErrorOwed = false;
   opener.flushFails = false;
 }
