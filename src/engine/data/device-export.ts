@@ -77,23 +77,29 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
 
   open(identity: OpenerIdentity, write: boolean, nonBlocking: boolean, waiter: OpenWaiter): void {
     const file = new OpenFile(this.device, identity, this);
-    this.admit(file, write, nonBlocking, (error) => {
+    this.admit(file, write ? 'write' : 'read', nonBlocking, (error) => {
       if (error === 0) waiter.onOpened(file);
       else waiter.onOpenFailed(error);
     });
   }
   becomeWriter(file: OpenFile, waiter: IoWaiter): void {
     if (file.writable) this.later(() => waiter.onIoDone(0));
-    else this.admit(file, true, false, (error) => waiter.onIoDone(error));
+    else this.admit(file, 'become-writer', false, (error) => waiter.onIoDone(error));
   }
   private later(call: () => void): void {
     this.device.resource.host.ports.scheduler.soon({ run: call });
   }
 
-  private admit(file: OpenFile, write: boolean, nonBlocking: boolean, done: Done): void {
+  private admit(
+    file: OpenFile,
+    wish: 'read' | 'write' | 'become-writer',
+    nonBlocking: boolean,
+    done: Done,
+  ): void {
+    const write = wish !== 'read';
     const { device } = this;
     const { resource } = device;
-    const again = (): void => this.admit(file, write, nonBlocking, done);
+    const again = (): void => this.admit(file, wish, nonBlocking, done);
     const refuse = (error: ErrnoCode): void => this.later(() => done(error));
     if (!write && isUdev(file.identity.command)) return refuse(Errno.EACCES);
     if (resource.now.failIo) return refuse(Errno.ENOTRECOVERABLE);
@@ -102,14 +108,13 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
       // Waits for the demotion: peers may have agreed to it, and a writer would make it fail here (the kernel's open_release lock).
       return whenState(resource, () => resource.demotions === 0, again);
     }
-    const already = device.io.openFiles.includes(file);
     const first = device.openCount === 0 || (write && !device.writable);
     if (resource.twopc.remoteActive && resource.now.role !== Role.Primary && first) {
       if (nonBlocking) return refuse(Errno.EAGAIN);
       const isOver = (): boolean => !resource.twopc.remoteActive;
       return this.waitUntil(isOver, (ok) => (ok ? again() : done(Errno.EAGAIN)));
     }
-    const undo = this.count(file, write, already);
+    const undo = this.count(file, write, wish === 'become-writer');
     this.decide(file, write, nonBlocking, (error) => {
       if (error !== 0) undo();
       done(error);
@@ -119,11 +124,10 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   /** Counts the opener before the decision; the returned function undoes that. */
   private count(file: OpenFile, write: boolean, already: boolean): () => void {
     const { device } = this;
-    const wasWritable = device.writable;
-    if (!already) {
-      device.openCount++;
-      if (device.io.openFiles.length < MAX_OPENERS_REMEMBERED || write) device.io.openFiles.push(file);
-    }
+    const { openFiles } = device.io;
+    if (!already) device.openCount++;
+    if ((write || openFiles.length < MAX_OPENERS_REMEMBERED) && !openFiles.includes(file))
+      openFiles.push(file);
     if (write) {
       file.writable = true;
       device.writable = true;
@@ -132,11 +136,11 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     return () => {
       if (write) {
         file.writable = false;
-        device.writable = wasWritable;
+        device.writable = openFiles.some(({ writable }) => writable);
       }
       if (already) return;
       device.openCount--;
-      device.io.openFiles.splice(device.io.openFiles.indexOf(file) >>> 0, 1);
+      openFiles.splice(openFiles.indexOf(file) >>> 0, 1);
       if (device.openCount === 0) device.resource.host.notices.deviceChanged(device);
     };
   }

@@ -61,6 +61,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   if (backing === undefined) {
     connection.io.droppedWrites = true;
     sendAck(peerDevice, 'P_NEG_ACK', packet);
+    dagtagReached(connection.io.dagtagWaiters, connection.lastDagtag);
     return 'ok';
   }
   const own = connection.options.allowTwoPrimaries && device.io.intervals.find(sector, sectors, APP_WRITES);
