@@ -1,20 +1,55 @@
 /** The steps before the first transaction: features, authentication, network settings (wire-protocol.md 7.1-7.3). */
+import { type ConnectionRefusal } from '../../control/contract/refusals';
 import { authMessage, CHALLENGE_BYTES } from '../../wire/auth';
 import { type WireFault } from '../../wire/fault';
-import { agreeOnProtocol, NO_VOLUME } from '../../wire/features';
+import {
+  agreeOnProtocol,
+  FEATURE,
+  NO_VOLUME,
+  PROTOCOL_84_MAX,
+  type ProtocolOffer,
+} from '../../wire/features';
 import { packetSpec } from '../../wire/packet-table';
 import { CF, type Packet, type PacketOf } from '../../wire/packets';
-import { capabilitiesOf } from '../capabilities';
+import { capabilitiesOf, OFFER } from '../capabilities';
 import { followPeersDryRun } from '../model/connect-options';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
 import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
-import { offerTo } from './offer';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
-export type AgreeStep = 'go-on' | 'give-up' | 'retry';
+type AgreeStep = 'go-on' | 'give-up' | 'retry';
+
+/** Handles a packet that arrives before the link's phase is `running`. */
+export function agreeOn(connection: Connection, packet: Packet | WireFault): AgreeStep {
+  const { phase } = connection.link;
+  if (phase === 'features' && packet.type === 'P_CONNECTION_FEATURES') return onFeatures(connection, packet);
+  if (phase === 'challenge' && packet.type === 'P_AUTH_CHALLENGE') return onChallenge(connection, packet);
+  if (phase === 'response' && packet.type === 'P_AUTH_RESPONSE') return onResponse(connection, packet);
+  if (packet.type !== 'fault') {
+    if (phase !== 'features') noteRefusal(connection, { kind: 'authentication-setup' });
+    const wanted =
+      phase === 'features' ? 'ConnectionFeatures' : phase === 'challenge' ? 'AuthChallenge' : 'AuthResponse';
+    const command = packetSpec(packet.type).number.toString(16).padStart(4, '0');
+    logLine(connection, 'error', `expected ${wanted} packet, received: ${packet.type} (0x${command})`);
+  }
+  return phase === 'features' || phase === 'challenge' ? 'give-up' : 'retry';
+}
+
+function refuse(
+  connection: Connection,
+  refusal: ConnectionRefusal,
+  text: string,
+  step: AgreeStep = 'give-up',
+): AgreeStep {
+  logLine(connection, 'error', text);
+  noteRefusal(connection, refusal);
+  return step;
+}
+
+// --- features
 
 const SHARED_FEATURE_NAMES: readonly (readonly [number, string])[] = [
   [0x01, 'TRIM'],
@@ -24,9 +59,27 @@ const SHARED_FEATURE_NAMES: readonly (readonly [number, string])[] = [
   [0x10, 'RESYNC_DAGTAG'],
 ];
 
+const FEATURES_84 = FEATURE.TRIM | FEATURE.THIN_RESYNC | FEATURE.WSAME | FEATURE.WZEROES;
+
+/** The features of the last DRBD release with this protocol. */
+const featuresOf = (protocol: number): number =>
+  protocol > PROTOCOL_84_MAX ? OFFER.features : protocol === PROTOCOL_84_MAX ? FEATURES_84 : 0;
+
+/**
+ * A resync without replication saves bandwidth on a long link, so it is offered under protocol A. Not with a third node: the target would
+ * have to agree with several peers on when replication resumes.
+ */
+function offerTo({ options, peerDevices, resource }: Connection): ProtocolOffer {
+  const { protocolMax } = resource.host.settings;
+  if (protocolMax !== undefined)
+    return { ...OFFER, protocolMax, features: OFFER.features & featuresOf(protocolMax) };
+  const isWanted = peerDevices.some((peerDevice) => peerDevice.options.resyncWithoutReplication);
+  if (!isWanted || options.protocol !== 'A' || resource.connections.length > 1) return OFFER;
+  return { ...OFFER, features: OFFER.features | FEATURE.RESYNC_WITHOUT_REPLICATION };
+}
+
 export function sendFeatures(connection: Connection): void {
   const offer = (connection.link.offer = offerTo(connection));
-
   connection.link.sendData({
     type: 'P_CONNECTION_FEATURES',
     volume: 0,
@@ -38,69 +91,33 @@ export function sendFeatures(connection: Connection): void {
   });
 }
 
-export function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): AgreeStep {
-  const agreement = agreeOnProtocol(connection.link.offer, packet);
-  if (!agreement.agreed) {
-    logLine(connection, 'error', agreement.reason);
-    noteRefusal(connection, { kind: 'protocol-version', text: agreement.reason });
-    return 'give-up';
-  }
+function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): AgreeStep {
+  const { link, peerNodeId, resource } = connection;
+  const agreement = agreeOnProtocol(link.offer, packet);
+  if (!agreement.agreed)
+    return refuse(connection, { kind: 'protocol-version', text: agreement.reason }, agreement.reason);
+  const { protocol, features } = agreement;
+  const { senderNodeId: presented, receiverNodeId: expected } = packet;
   // DRBD 8.4 has no node ids.
-  const { speaks84 } = capabilitiesOf(agreement.protocol);
-  if (!speaks84 && !hasExpectedNodeIds(connection, packet)) return 'retry';
-  connection.agreedProtocol = agreement.protocol;
-  connection.agreedFeatures = agreement.features;
-  if (speaks84 && !connection.resource.host.actions.drbd84.accepts(connection)) return 'give-up';
-  connection.link.setContext(agreement);
-  logLine(
-    connection,
-    'info',
-    `Handshake to peer ${connection.peerNodeId} successful: Agreed network protocol version ${agreement.protocol}`,
-  );
-  const names = SHARED_FEATURE_NAMES.filter(([bit]) => agreement.features & bit).map(
-    ([, name]) => ` ${name}`,
-  );
-  logLine(
-    connection,
-    'info',
-    `Feature flags enabled on protocol level: 0x${agreement.features.toString(16)}${names.join('') || ' none'}`,
-  );
+  const { speaks84 } = capabilitiesOf(protocol);
+  if (!speaks84 && presented !== peerNodeId) {
+    const text = `Peer presented a node_id of ${presented} instead of ${peerNodeId}`;
+    return refuse(connection, { kind: 'peer-node-id', presented, configured: peerNodeId }, text, 'retry');
+  }
+  if (!speaks84 && expected !== resource.nodeId) {
+    const text = `Peer expects me to have a node_id of ${expected} instead of ${resource.nodeId}`;
+    return refuse(connection, { kind: 'own-node-id', expected, configured: resource.nodeId }, text, 'retry');
+  }
+  connection.agreedProtocol = protocol;
+  connection.agreedFeatures = features;
+  if (speaks84 && !resource.host.actions.drbd84.accepts(connection)) return 'give-up';
+  link.setContext(agreement);
+  const version = `Agreed network protocol version ${protocol}`;
+  logLine(connection, 'info', `Handshake to peer ${peerNodeId} successful: ${version}`);
+  const names = SHARED_FEATURE_NAMES.filter(([bit]) => features & bit).map(([, name]) => name);
+  const flags = `0x${features.toString(16)} ${names.join(' ') || 'none'}`;
+  logLine(connection, 'info', `Feature flags enabled on protocol level: ${flags}`);
   return 'go-on';
-}
-
-function hasExpectedNodeIds(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): boolean {
-  const { nodeId } = connection.resource;
-  if (packet.senderNodeId !== connection.peerNodeId) {
-    noteRefusal(connection, {
-      kind: 'peer-node-id',
-      presented: packet.senderNodeId,
-      configured: connection.peerNodeId,
-    });
-    logLine(
-      connection,
-      'error',
-      `Peer presented a node_id of ${packet.senderNodeId} instead of ${connection.peerNodeId}`,
-    );
-    return false;
-  }
-  if (packet.receiverNodeId !== nodeId) {
-    noteRefusal(connection, { kind: 'own-node-id', expected: packet.receiverNodeId, configured: nodeId });
-    logLine(
-      connection,
-      'error',
-      `Peer expects me to have a node_id of ${packet.receiverNodeId} instead of ${nodeId}`,
-    );
-    return false;
-  }
-  return true;
-}
-
-/** A packet that is not the one this step needs. */
-export function logUnexpected(connection: Connection, wanted: string, packet: Packet | WireFault): void {
-  if (packet.type === 'fault') return;
-  if (wanted !== 'ConnectionFeatures') noteRefusal(connection, { kind: 'authentication-setup' });
-  const command = packetSpec(packet.type).number.toString(16).padStart(4, '0');
-  logLine(connection, 'error', `expected ${wanted} packet, received: ${packet.type} (0x${command})`);
 }
 
 // --- CRAM-HMAC
@@ -126,18 +143,12 @@ const same = (a: Uint8Array, b: Uint8Array): boolean => {
   return difference === 0;
 };
 
-export function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHALLENGE'>): AgreeStep {
+function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHALLENGE'>): AgreeStep {
   const { link } = connection;
-  if (packet.challenge.length !== CHALLENGE_BYTES) {
-    logLine(connection, 'error', 'unexpected AuthChallenge payload.');
-    noteRefusal(connection, { kind: 'authentication-setup' });
-    return 'give-up';
-  }
-  if (link.myChallenge !== undefined && same(link.myChallenge, packet.challenge)) {
-    logLine(connection, 'error', 'Peer presented the same challenge!');
-    noteRefusal(connection, { kind: 'authentication-setup' });
-    return 'give-up';
-  }
+  if (packet.challenge.length !== CHALLENGE_BYTES)
+    return refuse(connection, { kind: 'authentication-setup' }, 'unexpected AuthChallenge payload.');
+  if (link.myChallenge !== undefined && same(link.myChallenge, packet.challenge))
+    return refuse(connection, { kind: 'authentication-setup' }, 'Peer presented the same challenge!');
   const digest = keyed(connection);
   if (digest === undefined) return 'give-up';
   const message = authMessage(packet.challenge, connection.agreedProtocol, connection.resource.nodeId);
@@ -145,25 +156,17 @@ export function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHA
   return 'go-on';
 }
 
-export function onResponse(connection: Connection, packet: PacketOf<'P_AUTH_RESPONSE'>): AgreeStep {
+function onResponse(connection: Connection, packet: PacketOf<'P_AUTH_RESPONSE'>): AgreeStep {
   const digest = keyed(connection);
   const { myChallenge } = connection.link;
   if (digest === undefined || myChallenge === undefined) return 'give-up';
   if (packet.response.length !== digest.size) {
-    noteRefusal(connection, { kind: 'authentication-setup' });
-    logLine(
-      connection,
-      'error',
-      `expected AuthResponse payload of ${digest.size} bytes, received ${packet.response.length}`,
-    );
-    return 'retry';
+    const text = `expected AuthResponse payload of ${digest.size} bytes, received ${packet.response.length}`;
+    return refuse(connection, { kind: 'authentication-setup' }, text, 'retry');
   }
   const expected = digest.digest(authMessage(myChallenge, connection.agreedProtocol, connection.peerNodeId));
-  if (!same(expected, packet.response)) {
-    logLine(connection, 'error', 'Authentication of peer failed');
-    noteRefusal(connection, { kind: 'wrong-secret' });
-    return 'give-up';
-  }
+  if (!same(expected, packet.response))
+    return refuse(connection, { kind: 'wrong-secret' }, 'Authentication of peer failed');
   logLine(connection, 'info', `Peer authenticated using ${digest.size} bytes HMAC`);
   return 'go-on';
 }
@@ -217,11 +220,8 @@ function firstMismatch(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): 
 export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): AgreeStep {
   if (packet.connFlags & CF.DRY_RUN) followPeersDryRun(connection);
   const mismatch = firstMismatch(connection, packet);
-  if (mismatch !== undefined) {
-    logLine(connection, 'error', `incompatible ${mismatch} settings`);
-    noteRefusal(connection, { kind: 'setting', option: mismatch });
-    return 'give-up';
-  }
+  if (mismatch !== undefined)
+    return refuse(connection, { kind: 'setting', option: mismatch }, `incompatible ${mismatch} settings`);
   forgetRefusal(connection);
   return 'go-on';
 }

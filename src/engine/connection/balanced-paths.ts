@@ -8,7 +8,7 @@ import {
   type EstablishedStreams,
   EstablishStreams,
   type EstablishWaiter,
-  type TransportLog,
+  logTransport,
 } from './establish-streams';
 import { type IncomingStreams } from './incoming-streams';
 
@@ -34,7 +34,6 @@ export class BalancedPaths {
     private readonly connection: Connection,
     private readonly incoming: IncomingStreams,
     private readonly waiter: BalancedWaiter,
-    private readonly logLine: TransportLog,
   ) {}
 
   /** At the start, and when a path was added or deleted. */
@@ -70,7 +69,7 @@ export class BalancedPaths {
       onEstablished: (streams) => this.secure(streams),
       onCannotEstablish: (reason) => this.retryLater(path, () => this.waiter.onCannotEstablish(reason)),
     };
-    const streams = new EstablishStreams(this.connection, this.incoming, waiter, this.logLine, path);
+    const streams = new EstablishStreams(this.connection, this.incoming, waiter, path);
     this.states.set(path, { kind: 'establishing', streams });
     streams.start();
   }
@@ -89,7 +88,11 @@ export class BalancedPaths {
       isWanted: () => this.states.has(streams.path),
       onEncrypted: (encrypted) => this.join(encrypted),
       onFailed: (reason, lasting) => {
-        this.logLine('warning', `TLS handshake with ${streams.path.remote.host} failed: ${reason}`);
+        logTransport(
+          this.connection,
+          'warning',
+          `TLS handshake with ${streams.path.remote.host} failed: ${reason}`,
+        );
         this.retryLater(streams.path, () => this.waiter.onNotEncrypted(reason, lasting));
       },
     });

@@ -58,19 +58,14 @@ function attemptConnect(connection: Connection): void {
       word: () => changeWord({ role: resource.now.role, conn: ConnectionState.Connected }),
     },
     (code) => {
-      if (connection.now.cstate === ConnectionState.Connected) {
-        resource.host.actions.handshakeCommitted(connection);
-        return;
-      }
-      if (!stillConnecting()) return;
-      afterFailure(connection, code);
+      if (connection.now.cstate === ConnectionState.Connected) handshakeCommitted(connection);
+      else if (stillConnecting() && !isSuccess(code)) afterFailure(connection, code);
     },
   );
 }
 
 function afterFailure(connection: Connection, code: number): void {
   const { resource, options } = connection;
-  if (isSuccess(code)) return;
   const forceSecondary =
     resource.now.role === Role.Primary &&
     resource.isSuspended &&
@@ -108,7 +103,6 @@ function afterFailure(connection: Connection, code: number): void {
 
 function demoteForNewerData(connection: Connection): void {
   const { resource } = connection;
-
   logLine(connection, 'warning', 'Remote node has more recent data; force secondary!');
   changeState(resource, { tag: 'connect-failed', hard: true }, () => {
     resource.next.role = Role.Secondary;

@@ -11,6 +11,7 @@ import {
   type ConnectWaiter,
   Errno,
   type ErrnoCode,
+  type LogLevel,
   type Path,
   type TimerHandle,
 } from '../ports';
@@ -28,7 +29,10 @@ export interface EstablishWaiter {
   onCannotEstablish(reason: string): void;
 }
 
-export type TransportLog = (level: 'error' | 'warning' | 'info', text: string) => void;
+export function logTransport({ resource, name, options }: Connection, level: LogLevel, text: string): void {
+  const transport = options.loadBalancePaths ? 'lb-tcp' : 'tcp';
+  resource.host.ports.log.write(level, `drbd ${resource.name} ${transport}:${name}: ${text}`);
+}
 
 export class EstablishStreams implements ConnectWaiter {
   private readonly held: Partial<Record<StreamKind, HeldStream>> = {};
@@ -45,7 +49,6 @@ export class EstablishStreams implements ConnectWaiter {
     private readonly connection: Connection,
     private readonly incoming: IncomingStreams,
     private readonly waiter: EstablishWaiter,
-    private readonly logLine: TransportLog,
     /** With load-balance-paths each path is established by itself. */
     private readonly balancedPath?: Path,
   ) {
@@ -67,16 +70,14 @@ export class EstablishStreams implements ConnectWaiter {
   private get isBalanced(): boolean {
     return this.balancedPath !== undefined;
   }
+  private get hasBoth(): boolean {
+    return this.held.data !== undefined && this.held.control !== undefined;
+  }
   private get paths(): readonly Path[] {
     return this.balancedPath === undefined ? this.connection.paths : [this.balancedPath];
   }
 
   start(): void {
-    if (this.paths.length === 0) {
-      this.finish();
-      this.waiter.onCannotEstablish('no path');
-      return;
-    }
     this.interests = this.paths.map((path) => ({
       path,
       options: this.connection.options,
@@ -91,8 +92,7 @@ export class EstablishStreams implements ConnectWaiter {
   stop(): void {
     if (this.stage === 'stopped') return;
     this.finish();
-    this.held.data?.destroy();
-    this.held.control?.destroy();
+    this.dropBoth();
   }
 
   get holdsStream(): boolean {
@@ -104,15 +104,9 @@ export class EstablishStreams implements ConnectWaiter {
   onConnected(stream: ByteStream): void {
     this.attempt = undefined;
     const path = this.currentPath();
-    if (path === undefined) {
-      stream.destroy();
-      return;
-    }
+    if (path === undefined) return stream.destroy();
     this.dropDead();
-    if (this.holdsOtherPath(path)) {
-      this.logLine('info', 'initial paths crossed A - fail over');
-      this.dropBoth();
-    }
+    this.leaveOtherPath(path, 'A');
     const { data, control } = this.held;
     let kind: StreamKind = stream.localIsGreater ? 'data' : 'control';
     if (data !== undefined) kind = 'control';
@@ -120,16 +114,15 @@ export class EstablishStreams implements ConnectWaiter {
     stream.write(initialPacket(kind, this.isBalanced));
     this.held[kind]?.destroy();
     this.held[kind] = new HeldStream(stream, path, false, this.isBalanced);
-    this.afterStep();
+    if (this.hasBoth) this.waitForCrossing();
+    else this.waitForIncoming();
   }
   onConnectFailed(error: ErrnoCode): void {
     this.attempt = undefined;
     if (error === Errno.EADDRNOTAVAIL && this.isNews('address')) {
       const seconds = this.connection.options.connectInt;
-      this.logLine(
-        'warning',
-        `Configured local address not found, retrying every ${seconds} sec, err=-${error}`,
-      );
+      const text = `Configured local address not found, retrying every ${seconds} sec, err=-${error}`;
+      logTransport(this.connection, 'warning', text);
     }
     if (this.held.data === undefined && this.held.control === undefined) this.pathIndex++;
     this.waitForIncoming();
@@ -143,26 +136,13 @@ export class EstablishStreams implements ConnectWaiter {
   }
   private tryConnect(): void {
     const path = this.currentPath();
-    if (path === undefined) {
-      this.stop();
-      this.waiter.onCannotEstablish('no path');
-      return;
-    }
-    const timeout = this.connection.options.connectInt * 1000;
+    if (path === undefined) return this.fail('no path');
+    const { options, resource } = this.connection;
+    const timeout = options.connectInt * 1000;
     this.enter('connecting');
-    this.attempt = this.connection.resource.host.ports.network.connect(
-      path.local,
-      path.remote,
-      timeout,
-      this,
-      this.connection.options,
-    );
+    this.attempt = resource.host.ports.network.connect(path.local, path.remote, timeout, this, options);
   }
-  /** With both streams: wait a little, then check that the peer kept them too. Otherwise accept further streams. */
-  private afterStep(): void {
-    if (this.held.data !== undefined && this.held.control !== undefined) this.waitForCrossing();
-    else this.waitForIncoming();
-  }
+  /** Waits a little, then checks that the peer has kept both streams too. */
   private waitForCrossing(): void {
     const { socketCheckTimeout, pingTimeout } = this.connection.options;
     this.enter('checking');
@@ -192,46 +172,46 @@ export class EstablishStreams implements ConnectWaiter {
     if (next === undefined) return;
     const { held, kind } = next;
     this.dropDead();
-    if (held.closed) {
-      this.acceptFailed();
-      return;
-    }
-    if (this.holdsOtherPath(held.path)) {
-      this.logLine('info', 'initial paths crossed P - fail over');
-      this.dropBoth();
-    }
+    if (held.closed) return this.acceptFailed();
+    this.leaveOtherPath(held.path, 'P');
     this.pathIndex = Math.max(0, this.paths.indexOf(held.path));
     const older = this.held[kind];
     this.held[kind] = held;
     if (older !== undefined) {
-      this.logLine('warning', kind === 'data' ? 'initial packet S crossed' : 'initial packet M crossed');
+      logTransport(
+        this.connection,
+        'warning',
+        kind === 'data' ? 'initial packet S crossed' : 'initial packet M crossed',
+      );
       older.destroy();
-      if (this.coin()) {
-        this.acceptNext();
-        return;
-      }
+      if (this.coin()) return this.acceptNext();
     }
     this.leaveAccept();
   }
   /** The peer may have given up this attempt: chance decides which side waits and which connects. */
   private acceptFailed(): void {
-    if (this.isNews('stranger')) this.logLine('warning', 'Error receiving initial packet: -5');
+    if (this.isNews('stranger'))
+      logTransport(this.connection, 'warning', 'Error receiving initial packet: -5');
     if (this.coin()) this.acceptNext();
     else this.leaveAccept();
   }
   private refuseFraming(): void {
-    if (this.isNews('stranger')) this.logLine('error', 'load-balance-paths is not the same on both hosts');
+    if (this.isNews('stranger'))
+      logTransport(this.connection, 'error', 'load-balance-paths is not the same on both hosts');
     noteRefusal(this.connection, { kind: 'setting', option: 'load-balance-paths' });
   }
   private leaveAccept(): void {
     this.timer?.cancel();
-    if (this.held.data !== undefined && this.held.control !== undefined) this.waitForCrossing();
+    if (this.hasBoth) this.waitForCrossing();
     else this.tryConnect();
   }
   private onListenFailed(error: ErrnoCode): void {
-    this.logLine('error', `Failed to initiate connection, err=-${error}`);
+    logTransport(this.connection, 'error', `Failed to initiate connection, err=-${error}`);
+    this.fail(`listen: ${error}`);
+  }
+  private fail(reason: string): void {
     this.stop();
-    this.waiter.onCannotEstablish(`listen: ${error}`);
+    this.waiter.onCannotEstablish(reason);
   }
 
   // --- helpers
@@ -253,9 +233,12 @@ export class EstablishStreams implements ConnectWaiter {
       },
     });
   }
-  private holdsOtherPath(path: Path): boolean {
+  /** `side`: whether the new stream was opened by us (active) or by the peer (passive). */
+  private leaveOtherPath(path: Path, side: 'A' | 'P'): void {
     const held = this.held.data ?? this.held.control;
-    return held !== undefined && held.path !== path;
+    if (held === undefined || held.path === path) return;
+    logTransport(this.connection, 'info', `initial paths crossed ${side} - fail over`);
+    this.dropBoth();
   }
   private dropDead(): void {
     if (this.held.data?.closed) delete this.held.data;

@@ -86,21 +86,16 @@ export function receiveSyncParameters(
   return 'ok';
 }
 
-function receiveReplicationNext(
-  peerDevice: PeerDevice,
-  packet: PacketOf<'P_ENABLE_REPLICATION_NEXT'>,
-): HandlerResult {
-  peerDevice.session.replicationNext = packet.enable !== 0;
-  return 'ok';
+function receiveReplicationNext({ session }: PeerDevice, { enable }: { readonly enable: number }): void {
+  session.replicationNext = enable !== 0;
 }
 
-function receiveReplication(peerDevice: PeerDevice, packet: PacketOf<'P_ENABLE_REPLICATION'>): HandlerResult {
+function receiveReplication(peerDevice: PeerDevice, packet: PacketOf<'P_ENABLE_REPLICATION'>): void {
   const { resource } = peerDevice;
   if (packet.enable === 0) noteReplicationStopped(peerDevice);
   changeState(resource, { tag: 'enable-replication', hard: true, verbose: true }, () => {
     peerDevice.next.replication = packet.enable !== 0;
   });
-  return 'ok';
 }
 
 const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
@@ -127,8 +122,8 @@ const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_SIZES', receiveSizes),
   onVolume('P_UUIDS110', onUuids),
   onVolume('P_CURRENT_UUID', onCurrentUuid),
-  onVolume('P_ENABLE_REPLICATION_NEXT', receiveReplicationNext),
-  onVolume('P_ENABLE_REPLICATION', receiveReplication),
+  onVolume('P_ENABLE_REPLICATION_NEXT', always(receiveReplicationNext)),
+  onVolume('P_ENABLE_REPLICATION', always(receiveReplication)),
 ];
 
 /** A bitmap waits while our disk is Negotiating: the replication state that it belongs to is entered only when the attach ends. */

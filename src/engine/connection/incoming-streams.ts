@@ -3,10 +3,10 @@
  * host it comes from (wire-protocol.md 4.1).
  */
 import { isSameHost } from '../../control/contract/host-address';
-import { type HostState } from '../model/objects';
 import {
   type ByteStream,
   type Endpoint,
+  type EnginePorts,
   type ErrnoCode,
   type IncomingWaiter,
   type Listener,
@@ -25,19 +25,12 @@ class SharedListener implements IncomingWaiter {
   readonly interests = new Set<IncomingInterest>();
   listener: Listener | undefined;
 
-  constructor(private readonly owner: IncomingStreams) {}
+  constructor(private readonly ports: EnginePorts) {}
 
   onIncoming(stream: ByteStream): void {
-    for (const interest of this.interests) {
-      if (isSameHost(interest.path.remote.host, stream.remote.host)) {
-        interest.onIncoming(stream);
-        return;
-      }
-    }
-    this.owner.host.ports.log.write(
-      'notice',
-      `drbd: Closing unexpected connection from ${stream.remote.host}`,
-    );
+    for (const interest of this.interests)
+      if (isSameHost(interest.path.remote.host, stream.remote.host)) return interest.onIncoming(stream);
+    this.ports.log.write('notice', `drbd: Closing unexpected connection from ${stream.remote.host}`);
     stream.destroy();
   }
   onListenFailed(error: ErrnoCode): void {
@@ -50,19 +43,15 @@ const keyOf = (endpoint: Endpoint): string => `${endpoint.family} ${endpoint.hos
 export class IncomingStreams {
   private readonly shared = new Map<string, SharedListener>();
 
-  constructor(readonly host: HostState) {}
+  constructor(private readonly ports: EnginePorts) {}
 
   add(interest: IncomingInterest): void {
     const key = keyOf(interest.path.local);
-    let entry = this.shared.get(key);
-    if (entry === undefined) {
-      entry = new SharedListener(this);
-      this.shared.set(key, entry);
-      entry.interests.add(interest);
-      entry.listener = this.host.ports.network.listen(interest.path.local, entry, interest.options);
-      return;
-    }
+    const known = this.shared.get(key);
+    const entry = known ?? new SharedListener(this.ports);
+    this.shared.set(key, entry);
     entry.interests.add(interest);
+    if (!known) entry.listener = this.ports.network.listen(interest.path.local, entry, interest.options);
   }
   remove(interest: IncomingInterest): void {
     const key = keyOf(interest.path.local);

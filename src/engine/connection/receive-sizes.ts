@@ -16,7 +16,7 @@ import { noteRefusal } from '../model/refusals';
 import { sendSizes } from '../send/announce';
 import { persistSize, setSize } from '../size/persist-size';
 import { noteHandshakeResult } from '../twopc/exchange';
-import { reconnect } from './drop-connection';
+import { reconnectBecause } from './drop-connection';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { sizes, device } = peerDevice;
@@ -88,13 +88,11 @@ const cutsOffOthers = (peerDevice: PeerDevice, size: number): boolean =>
 
 /** In a connect transaction the connect is refused; otherwise the connection is dropped. */
 function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
-  if (peerDevice.inHandshake) {
-    logLine(peerDevice, 'error', text);
-    noteRefusal(peerDevice.connection, { kind: 'peer-fault', text });
-    noteHandshakeResult(peerDevice, 'disconnect');
-    return 'ok';
-  }
-  return peerFault(peerDevice, 'sizes', text);
+  if (!peerDevice.inHandshake) return peerFault(peerDevice, 'sizes', text);
+  logLine(peerDevice, 'error', text);
+  noteRefusal(peerDevice.connection, { kind: 'peer-fault', text });
+  noteHandshakeResult(peerDevice, 'disconnect');
+  return 'ok';
 }
 
 function warnOfDifferences(peerDevice: PeerDevice): void {
@@ -122,6 +120,15 @@ function adoptUserSize({ device, sizes, inHandshake }: PeerDevice): void {
   changeOptionsOfDisk(device, { size });
 }
 
+/** Returns the text for the log. */
+export function notePeerDiskTooSmall(
+  { connection, device: { vnr, size } }: PeerDevice,
+  available: number,
+): string {
+  noteRefusal(connection, { kind: 'peer-disk-too-small', volume: vnr, available, needed: size });
+  return `The peer's disk size is too small! (${available} < ${size} sectors)`;
+}
+
 /** `told`: the size in the peer's previous P_SIZES; 0 = there was none. */
 function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const { device, sizes, now } = peerDevice;
@@ -131,15 +138,8 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const lacksRoom = sizes.dSize > 0 && sizes.dSize < device.size;
   const holdsData = consistent || cutsOffOthers(peerDevice, size);
   if (device.size > 0 && size < device.size && holdsData && (joining || lacksRoom)) {
-    const text = `The peer's disk size is too small! (${size} < ${device.size} sectors)`;
-    noteRefusal(peerDevice.connection, {
-      kind: 'peer-disk-too-small',
-      volume: device.vnr,
-      available: size,
-      needed: device.size,
-    });
     sizes.maxSize = 0;
-    return refuse(peerDevice, text);
+    return refuse(peerDevice, notePeerDiskTooSmall(peerDevice, size));
   }
   const own = device.backing?.maxSectors ?? 0;
   if (!peerDevice.inHandshake && sizes.cSize > own) {
@@ -202,10 +202,8 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
 }
 
 /** A bitmap with the old size is in transit, in one direction or the other. */
-function connectAgain({ connection }: PeerDevice): HandlerResult {
-  logLine(connection, 'info', 'The size changed during a bitmap exchange, connecting again.');
-  return reconnect(connection);
-}
+const connectAgain = ({ connection }: PeerDevice): HandlerResult =>
+  reconnectBecause(connection, 'The size changed during a bitmap exchange', 'info');
 
 /** Another connected disk is too small for `size`: the peer will have to shrink when those two connect. */
 function hasSmallerPeer(peerDevice: PeerDevice, size: number): boolean {

@@ -8,10 +8,10 @@ import {
   Role,
 } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { catchUpFromBehind } from '../data/congestion/behind';
 import { finishResyncAsSource } from '../data/resync/resync-end';
 import { verifyTargetOf } from '../data/verify/verify-run';
 import { withholdsVote } from '../facts/vote';
@@ -20,10 +20,10 @@ import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-
 import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
 import { expectBitmap } from '../handshake/expect-bitmap';
-import { afterAbortedHandshake, type HandshakeResult, syncHandshake } from '../handshake/sync-handshake';
+import { afterAbortedHandshake, syncHandshake } from '../handshake/sync-handshake';
 import { hex16, logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
-import { type HandlerResult } from '../model/packet-handler';
+import { type HandlerResult, pauseReading } from '../model/packet-handler';
 import { noteRefusal, noteVolumeRefusal } from '../model/refusals';
 import { type StagedPeerState } from '../model/session';
 import { wakeStateWaiters } from '../model/waiters';
@@ -36,8 +36,7 @@ import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { answerIfReady } from '../twopc/participant';
 import { asDiskState, asRole } from '../twopc/state-values';
 import { answerNewVolume } from './added-volume';
-import { giveUp, reconnect } from './drop-connection';
-import { followFromBehind } from './follow-from-behind';
+import { giveUp, reconnect, reconnectBecause } from './drop-connection';
 
 /** The peer's state word, decoded. */
 export interface PeerState {
@@ -73,7 +72,6 @@ export function receiveRole(connection: Connection, packet: PacketOf<'P_STATE'>)
 
 export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
   const { connection } = peerDevice;
-  if (packet.volume === NO_VOLUME) return receiveRole(connection, packet);
   const connecting = connection.now.cstate < ConnectionState.Connected;
   const announced = parseState(connection, packet.state);
   if (connecting && !peerDevice.inHandshake) {
@@ -82,38 +80,28 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   }
   if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap)
     return refuseClientWithDisk(peerDevice, announced.disk);
-  if (contradictsUs(peerDevice, announced)) {
-    // The UUIDs that each side compared crossed in transit; in a new handshake both compare the same ones.
-    logLine(peerDevice, 'warning', 'Both sides are at the same end of a resync, connecting again.');
-    return reconnect(connection);
-  }
+  // The UUIDs that each side compared crossed in transit; in a new handshake both compare the same ones.
+  if (contradictsUs(peerDevice, announced))
+    return reconnectBecause(peerDevice, 'Both sides are at the same end of a resync');
   answerNewVolume(peerDevice, announced.conn);
   answerAttach(peerDevice, announced);
   const state = crossedSkippedSync(peerDevice, announced)
     ? { ...announced, disk: DiskState.UpToDate }
     : settleNegotiating(peerDevice, announced);
-  if (!connecting && announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
-    logLine(peerDevice, 'warning', 'Peer attaches other data than we work on, connecting again.');
+  const attaches = !connecting && announced.disk === DiskState.Negotiating;
+  if (attaches && isOtherThanExposed(peerDevice, state.disk)) {
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
-    return reconnect(connection);
+    return reconnectBecause(peerDevice, 'Peer attaches other data than we work on');
   }
-  if (!connecting && attachesEquivalentData(peerDevice, state.disk)) {
-    logLine(peerDevice, 'info', 'Peer attaches our data under an earlier UUID, connecting again.');
-    return reconnect(connection);
-  }
+  if (!connecting && attachesEquivalentData(peerDevice, state.disk))
+    return reconnectBecause(peerDevice, 'Peer attaches our data under an earlier UUID', 'info');
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
   if (connecting && state.disk >= DiskState.Inconsistent)
     peerDevice.session.comparedVote = peerDevice.device.vote.uuid;
-  if (
-    !connecting &&
-    announced.disk === DiskState.Negotiating &&
-    withholdsVote(peerDevice, state.disk, announced.role)
-  ) {
-    logLine(peerDevice, 'warning', 'Peer attaches data that may lack the last writes, connecting again.');
-    return reconnect(connection);
-  }
+  if (attaches && withholdsVote(peerDevice, state.disk, announced.role))
+    return reconnectBecause(peerDevice, 'Peer attaches data that may lack the last writes');
   noteReportedDisk(peerDevice, announced.disk);
   if (finishedByPeer(peerDevice, state)) return 'ok';
   const staged = decide(peerDevice, announced, state, connecting);
@@ -184,9 +172,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
     // Our before-resync helper still runs.
     if (now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.StartingSyncS) {
       if (peerDevice.decision) peerDevice.decision.endedAs = state.disk;
-      return true;
-    }
-    finishResyncAsSource(peerDevice, state.disk);
+    } else finishResyncAsSource(peerDevice, state.disk);
     return true;
   }
   if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
@@ -196,19 +182,15 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);
 }
 
-type Refused = Exclude<HandshakeResult['kind'], 'go-on'>;
-export type Staged = StagedPeerState | Refused;
+export type Staged = StagedPeerState | 'retry' | 'disconnect';
 
 function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, connecting: boolean): Staged {
   const { now, device } = peerDevice;
   let { repl } = now;
-  let pdsk = state.disk;
-
-  if (now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate) {
-    if (state.disk === DiskState.Inconsistent && state.conn > ReplicationState.SyncSource) {
-      pdsk = DiskState.UpToDate;
-    }
-  }
+  const wasInSync = now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate;
+  const isStale =
+    wasInSync && state.disk === DiskState.Inconsistent && state.conn > ReplicationState.SyncSource;
+  let pdsk = isStale ? DiskState.UpToDate : state.disk;
   if (repl === ReplicationState.Off) repl = ReplicationState.Established;
   if (announced.conn === ReplicationState.Ahead && device.now.disk >= DiskState.Inconsistent)
     repl = ReplicationState.Behind;
@@ -234,12 +216,13 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
         device.now.disk === DiskState.Negotiating ||
         announced.disk === DiskState.Negotiating);
     const result = syncHandshake(peerDevice, state.disk, announced.role, attach);
-    if (result.kind !== 'go-on') return refusal(peerDevice, announced, result.kind, attach);
-    repl = result.repl;
-    if (attach && device.now.disk === DiskState.Negotiating) {
-      noteAttachAnswer(peerDevice, result.repl);
-      repl = now.repl;
-    }
+    const isRefused = typeof result === 'string';
+    const negotiates = attach && device.now.disk === DiskState.Negotiating;
+    // An attaching peer may have reached a result and would wait for us, so a retry has to reconnect.
+    if (isRefused && (!attach || (result === 'retry' && !negotiates))) return result;
+    if (isRefused) pdsk = announced.disk;
+    if (negotiates) noteAttachAnswer(peerDevice, isRefused ? 'no-result' : result);
+    repl = isRefused || negotiates ? now.repl : result;
   } else if (isDetached(device.now.disk) && connecting) {
     const verdict = disklessHandshake(peerDevice, state.disk);
     if (verdict === 'retry' || verdict === 'disconnect') return verdict;
@@ -274,22 +257,10 @@ function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting
   return now.pdsk === DiskState.Diskless;
 }
 
-function refusal(peerDevice: PeerDevice, announced: PeerState, kind: Refused, attach: boolean): Staged {
-  // An attaching peer may have reached a result and would wait for us, so a retry has to reconnect.
-  if (!attach || (kind === 'retry' && peerDevice.device.now.disk !== DiskState.Negotiating)) return kind;
-  if (peerDevice.device.now.disk === DiskState.Negotiating) noteAttachAnswer(peerDevice, 'no-result');
-  return {
-    repl: peerDevice.now.repl,
-    pdsk: announced.disk,
-    resyncSuspPeer: announced.pausesResync,
-    peerRole: announced.role,
-  };
-}
-
 /** Inside the connect transaction the result is staged until the commit (5.4). */
 function stage(peerDevice: PeerDevice, staged: Staged): HandlerResult {
   const { resource } = peerDevice;
-  noteHandshakeResult(peerDevice, staged === 'dry-run' ? 'disconnect' : staged);
+  noteHandshakeResult(peerDevice, staged);
   resource.twopc.local?.onHandshakeProgress();
   if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);
   return 'ok';
@@ -334,4 +305,21 @@ function tellPeerOfResync(peerDevice: PeerDevice, announced: PeerState): void {
   if (peerDevice.now.repl <= ReplicationState.Established || !undecided) return;
   sendUuids(peerDevice, 0n);
   sendState(peerDevice);
+}
+
+/** Our replication state is Behind (engine.md 10.9). */
+function followFromBehind(peerDevice: PeerDevice, peerRepl: number): HandlerResult {
+  const { connection, resource } = peerDevice;
+  const { link } = connection;
+  if (peerRepl === ReplicationState.Ahead) return 'ok';
+  if (peerRepl !== ReplicationState.SyncSource && peerRepl !== ReplicationState.PausedSyncS)
+    return reconnectBecause(peerDevice, 'The peer has left Ahead without a resync');
+  const { generation } = link;
+  const readOn = pauseReading(connection);
+  resource.host.ports.scheduler.soon({
+    run: () => {
+      if (generation === link.generation) catchUpFromBehind(peerDevice, readOn);
+    },
+  });
+  return 'ok';
 }

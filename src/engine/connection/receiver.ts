@@ -28,20 +28,11 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { endSession, isComparing84 } from '../twopc/exchange';
 import { twopcConnectionLost } from '../twopc/participant';
 import { createUuidForLostPeer } from '../uuid/create-needed-uuid';
-import {
-  type AgreeStep,
-  logUnexpected,
-  onChallenge,
-  onFeatures,
-  onResponse,
-  sendChallenge,
-  sendFeatures,
-  sendProtocol,
-} from './agree';
+import { agreeOn, sendChallenge, sendFeatures, sendProtocol } from './agree';
 import { BalancedPaths, type BalancedWaiter } from './balanced-paths';
 import { beginConnecting } from './connect-transaction';
 import { encryptStreams } from './encrypt-streams';
-import { type EstablishedStreams, EstablishStreams, type TransportLog } from './establish-streams';
+import { type EstablishedStreams, EstablishStreams } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
 import { watchSending } from './send-stall';
 import { tuneStreams } from './tune-streams';
@@ -98,7 +89,7 @@ export class Receiver {
     private readonly host: HostState,
     handlers: HandlerTables,
   ) {
-    this.incoming = new IncomingStreams(host);
+    this.incoming = new IncomingStreams(host.ports);
     this.turns = new HandshakeTurns(host.ports.scheduler);
     this.rows = rowsOf(handlers.drbd9);
     this.rows84 = rowsOf(handlers.drbd84);
@@ -122,7 +113,6 @@ export class Receiver {
   private establish(connection: Connection): void {
     const { link } = connection;
     if (link.phase !== 'establishing') return;
-    const log: TransportLog = (level, text) => this.logTransport(connection, level, text);
     const waiter: BalancedWaiter = {
       onEstablished: (streams) => this.awaitTurn(connection, streams),
       onCannotEstablish: (reason) => {
@@ -131,22 +121,17 @@ export class Receiver {
         this.giveUp(connection);
       },
       onControlChosen: (isAccepted) => (connection.resolveConflicts = isAccepted),
-      onPathJoined: (path) => this.pathUp(connection, path),
+      onPathJoined: (path) => this.notePath(connection, path, true),
       onNotEncrypted: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
     };
     if (connection.options.loadBalancePaths) {
-      link.balanced = new BalancedPaths(connection, this.incoming, waiter, log);
+      link.balanced = new BalancedPaths(connection, this.incoming, waiter);
       link.balanced.followPaths();
     } else {
-      const establishing = new EstablishStreams(connection, this.incoming, waiter, log);
+      const establishing = new EstablishStreams(connection, this.incoming, waiter);
       link.establishing = establishing;
       establishing.start();
     }
-  }
-  private logTransport(connection: Connection, level: 'error' | 'warning' | 'info', text: string): void {
-    const transport = connection.options.loadBalancePaths ? 'lb-tcp' : 'tcp';
-    const line = `drbd ${connection.resource.name} ${transport}:${connection.name}: ${text}`;
-    this.host.ports.log.write(level, line);
   }
 
   /** The state has left Connecting/Connected, or is about to: cleans up, then goes StandAlone or connects again as the state says. */
@@ -154,7 +139,7 @@ export class Receiver {
     const { link } = connection;
     if (link.phase === 'cleanup') return;
     if (link.phase === 'down') return this.afterCleanup(connection);
-    const phaseBefore = link.phase;
+    const wasUp = link.phase !== 'establishing';
     link.phase = 'cleanup';
     endDryRun(connection);
 
@@ -166,7 +151,7 @@ export class Receiver {
     this.closeStreams(connection);
     link.cancelTimers();
     releasePingWaiters(connection);
-    this.pathsDown(connection);
+    for (const path of connection.paths) if (path.established) this.notePath(connection, path, false);
     if (connection.now.cstate > ConnectionState.TearDown) {
       changeState(connection.resource, { tag: 'disconnected', hard: true }, () => {
         connection.next.cstate = ConnectionState.NetworkFailure;
@@ -174,11 +159,9 @@ export class Receiver {
     }
     twopcConnectionLost(connection);
     endSession(connection);
-    const wasUp = phaseBefore !== 'establishing';
     createUuidForLostPeer(connection, () => {
       drainConnection(connection, () => {
         if (wasUp) logLine(connection, 'info', 'Connection closed');
-
         evaluateFencing(connection);
         runHelper('disconnected', connection, () => this.afterCleanup(connection));
       });
@@ -193,33 +176,21 @@ export class Receiver {
     else link.closeGently();
   }
 
-  private pathUp(connection: Connection, path: Path): void {
-    path.established = true;
+  private notePath(connection: Connection, path: Path, isEstablished: boolean): void {
+    path.established = isEstablished;
     this.host.notices.pathChanged(connection, path);
-  }
-  private pathsDown(connection: Connection): void {
-    for (const path of connection.paths) {
-      if (!path.established) continue;
-      path.established = false;
-      this.host.notices.pathChanged(connection, path);
-    }
   }
   private afterCleanup(connection: Connection): void {
     const { link, resource } = connection;
     link.phase = 'down';
     const { cstate } = connection.now;
-    if (cstate === ConnectionState.Disconnecting) {
+    const { Disconnecting, StandAlone, Unconnected } = ConnectionState;
+    if (cstate === Disconnecting || cstate > Unconnected)
       changeState(resource, { tag: 'disconnected', hard: true, verbose: true }, () => {
-        connection.next.cstate = ConnectionState.StandAlone;
+        connection.next.cstate = cstate === Disconnecting ? StandAlone : Unconnected;
       });
-    } else if (cstate > ConnectionState.Unconnected) {
-      changeState(resource, { tag: 'disconnected', hard: true, verbose: true }, () => {
-        connection.next.cstate = ConnectionState.Unconnected;
-      });
-    }
     afterLoss(connection);
-    if (connection.now.cstate !== ConnectionState.Unconnected) return;
-    afterDeferred(connection.resource, () => this.start(connection));
+    if (connection.now.cstate === Unconnected) afterDeferred(resource, () => this.start(connection));
   }
   /**
    * The state that was just committed ends the present attempt. Called from within the commit: the work itself comes
@@ -296,7 +267,7 @@ export class Receiver {
   private onEstablished(connection: Connection, streams: EstablishedStreams): void {
     const { link } = connection;
     link.phase = 'features';
-    this.pathUp(connection, streams.path);
+    this.notePath(connection, streams.path, true);
     this.limitDataWait(connection, connection.options.pingTimeout * 4 * 100, () => {
       if (link.phase === 'features') logLine(connection, 'error', 'timeout while waiting for feature packet');
       this.retry(connection);
@@ -376,38 +347,20 @@ export class Receiver {
   // --- before the first transaction
 
   private agree(connection: Connection): void {
-    const { link } = connection;
-    const packet = link.dataReader.packet();
-    let step: AgreeStep = 'give-up';
-    if (link.phase === 'features') {
-      if (packet.type === 'P_CONNECTION_FEATURES') {
-        step = onFeatures(connection, packet);
-        if (step === 'go-on') this.afterFeatures(connection);
-      } else logUnexpected(connection, 'ConnectionFeatures', packet);
-    } else if (link.phase === 'challenge') {
-      if (packet.type === 'P_AUTH_CHALLENGE') {
-        step = onChallenge(connection, packet);
-        if (step === 'go-on') link.phase = 'response';
-      } else logUnexpected(connection, 'AuthChallenge', packet);
-    } else if (packet.type === 'P_AUTH_RESPONSE') {
-      step = onResponse(connection, packet);
-      if (step === 'go-on') this.afterAuthentication(connection);
-    } else {
-      logUnexpected(connection, 'AuthResponse', packet);
-      step = 'retry';
-    }
+    const { link, options } = connection;
+    const step = agreeOn(connection, link.dataReader.packet());
     if (step === 'give-up') this.giveUp(connection);
     else if (step === 'retry') this.retry(connection);
-  }
-  private afterFeatures(connection: Connection): void {
-    if (connection.options.cramHmacAlg === '') return this.afterAuthentication(connection);
-    connection.link.phase = 'challenge';
-    sendChallenge(connection);
+    else if (link.phase === 'challenge') link.phase = 'response';
+    else if (link.phase === 'response' || options.cramHmacAlg === '') this.afterAuthentication(connection);
+    else {
+      link.phase = 'challenge';
+      sendChallenge(connection);
+    }
   }
   private afterAuthentication(connection: Connection): void {
     const { link } = connection;
     link.phase = 'running';
-
     sendProtocol(connection);
     // The nodes of a cluster connect one after the other, so the wait for the states grows with the number of connections.
     const turns = connection.resource.connections.length;
@@ -430,22 +383,16 @@ export class Receiver {
     const row = (connection.capabilities.speaks84 ? this.rows84 : this.rows).get(reader.command);
     if (row === undefined) return;
     const { name } = row;
+    const peerDevice = row.volume && connection.peerDevice(reader.volume);
     let result: HandlerResult;
-    if (row.connection !== undefined) {
-      result = row.connection(connection, reader);
-    } else {
-      const peerDevice = connection.peerDevice(reader.volume);
-      if (row.volume === undefined) {
-        const where = reader.stream === 'data' ? 'data' : 'meta';
-        const command = reader.command.toString(16).padStart(4, '0');
-        const text = `Unexpected ${where} packet ${name} (0x${command})`;
-        result = peerFault(connection, 'unexpected-packet', text);
-      } else if (peerDevice === undefined) {
-        result = this.unknownVolume(connection, name, reader.volume);
-      } else {
-        result = row.volume(peerDevice, reader);
-      }
-    }
+    if (row.connection !== undefined) result = row.connection(connection, reader);
+    else if (row.volume === undefined) {
+      const where = reader.stream === 'data' ? 'data' : 'meta';
+      const command = reader.command.toString(16).padStart(4, '0');
+      const text = `Unexpected ${where} packet ${name} (0x${command})`;
+      result = peerFault(connection, 'unexpected-packet', text);
+    } else if (peerDevice === undefined) result = this.unknownVolume(connection, name, reader.volume);
+    else result = row.volume(peerDevice, reader);
     if (result === 'again') connection.link.postponePacket();
     else if (typeof result === 'object') this.breakOff(connection, result, onError);
   }

@@ -20,11 +20,11 @@ import { whyUnsafe } from './unsafe-changes';
 type RequestPacket = PacketOf<'P_STATE_CHG_REQ'> | PacketOf<'P_CONN_ST_CHG_REQ'>;
 
 export function answerRequest(connection: Connection, packet: RequestPacket): HandlerResult {
-  const { link } = connection;
+  const { link, peerDevices } = connection;
   const { type, volume, mask } = packet;
   if (
     connection.now.cstate < ConnectionState.Connected &&
-    connection.peerDevices.some(({ session }) => stagedState(session))
+    peerDevices.some(({ session }) => stagedState(session))
   ) {
     const result = commitConnect(connection);
     return result === 'ok' ? 'again' : result;
@@ -34,15 +34,11 @@ export function answerRequest(connection: Connection, packet: RequestPacket): Ha
   if (isAsking() && !connection.resolveConflicts) return handleWhen(connection, () => !isAsking());
   const word = inReceiversView({ mask, value: stateFromWire(packet.value, connection.agreedProtocol) });
   const conn = changedField(word, 'conn');
-  const volumes = connection.peerDevices.filter(
-    ({ device }) => type === 'P_CONN_ST_CHG_REQ' || device.vnr === volume,
-  );
-  if (type === 'P_STATE_CHG_REQ' && volumes.length === 0 && conn !== ReplicationState.Off)
-    return peerFault(
-      connection,
-      'unknown-volume',
-      `${type} for volume ${volume}, which is not configured locally`,
-    );
+  const volumes = peerDevices.filter(({ device }) => type === 'P_CONN_ST_CHG_REQ' || device.vnr === volume);
+  if (type === 'P_STATE_CHG_REQ' && volumes.length === 0 && conn !== ReplicationState.Off) {
+    const text = `${type} for volume ${volume}, which is not configured locally`;
+    return peerFault(connection, 'unknown-volume', text);
+  }
   const code = isAsking() ? StateCode.ConcurrentStateChange : makeChange(connection, volumes, word);
   link.sendControl({
     type: type === 'P_STATE_CHG_REQ' ? 'P_STATE_CHG_REPLY' : 'P_CONN_ST_CHG_REPLY',

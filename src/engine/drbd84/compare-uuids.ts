@@ -6,7 +6,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
-import { NO_SYNC, type Strategy } from '../handshake/strategy';
+import { isResync, NO_SYNC, source, type Strategy, target } from '../handshake/strategy';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 
 /** The contents of a P_UUIDS. */
@@ -44,10 +44,8 @@ export const SYNC_UUID_STEP = 1n << 48n;
 /** Our last P_SYNC_UUID was lost: the peer's current UUID is the bitmap UUID that we had before. */
 export const RULE_SYNC_UUID_LOST = 71;
 
-const SOURCE: Strategy = { kind: 'source', how: 'use-bitmap' };
-const TARGET: Strategy = { kind: 'target', how: 'use-bitmap' };
-const FULL_SOURCE: Strategy = { kind: 'source', how: 'set-bitmap' };
-const FULL_TARGET: Strategy = { kind: 'target', how: 'set-bitmap' };
+const SOURCE = source('use-bitmap');
+const TARGET = target('use-bitmap');
 
 const decide = (rule: number, strategy: Strategy): Decision84 => ({ rule, strategy });
 const isFresh = ({ current }: UuidSet): boolean => sameUuid(current, UUID_JUST_CREATED);
@@ -58,8 +56,8 @@ const inHistory = (node: UuidSet, uuid: bigint): boolean =>
 export function compareUuids84(comparison: Comparison84): Decision84 {
   const { self, peer } = comparison;
   if (isFresh(self) && isFresh(peer)) return decide(10, NO_SYNC);
-  if (isBlank(self) && !isFresh(peer)) return decide(20, FULL_TARGET);
-  if (isBlank(peer) && !isFresh(self)) return decide(30, FULL_SOURCE);
+  if (isBlank(self) && !isFresh(peer)) return decide(20, target('set-bitmap'));
+  if (isBlank(peer) && !isFresh(self)) return decide(30, source('set-bitmap'));
   return sameUuid(self.current, peer.current) ? compareEqual(comparison) : compareDifferent(comparison);
 }
 
@@ -67,8 +65,8 @@ const corrected = ({ protocol }: Comparison84, strategy: Strategy): Strategy =>
   capabilitiesOf(protocol).correctsUuids ? strategy : { kind: 'requires-proto', protocol: 91 };
 
 /** The target has moved the source's bitmap UUID into its history. */
-const hasSeenEnd = (source: UuidSet, target: UuidSet): boolean =>
-  sameUuid(source.bitmap, target.history0) && sameUuid(source.history0, target.history1);
+const hasSeenEnd = (from: UuidSet, to: UuidSet): boolean =>
+  sameUuid(from.bitmap, to.history0) && sameUuid(from.history0, to.history1);
 
 function compareEqual(comparison: Comparison84): Decision84 {
   const { self, peer, features, resolveConflicts } = comparison;
@@ -88,12 +86,11 @@ function compareEqual(comparison: Comparison84): Decision84 {
   return decide(40, hasCrashed(self) ? SOURCE : TARGET);
 }
 
-function missedSyncUuid(source: UuidSet, target: UuidSet, protocol: number): boolean {
-  if (!sameUuid(source.history0, target.current)) return false;
-  if (!capabilitiesOf(protocol).derivesSyncUuid) return sameUuid(source.history1, target.history0);
+function missedSyncUuid(from: UuidSet, to: UuidSet, protocol: number): boolean {
+  if (!sameUuid(from.history0, to.current)) return false;
+  if (!capabilitiesOf(protocol).derivesSyncUuid) return sameUuid(from.history1, to.history0);
   return (
-    BigInt.asUintN(64, withoutPrimaryBit(source.history0) + SYNC_UUID_STEP) ===
-    withoutPrimaryBit(source.bitmap)
+    BigInt.asUintN(64, withoutPrimaryBit(from.history0) + SYNC_UUID_STEP) === withoutPrimaryBit(from.bitmap)
   );
 }
 
@@ -101,10 +98,10 @@ function compareDifferent(comparison: Comparison84): Decision84 {
   const { self, peer, protocol } = comparison;
   if (sameUuid(self.current, peer.bitmap)) return decide(50, TARGET);
   if (missedSyncUuid(peer, self, protocol)) return decide(51, corrected(comparison, TARGET));
-  if (inHistory(peer, self.current)) return decide(60, FULL_TARGET);
+  if (inHistory(peer, self.current)) return decide(60, target('set-bitmap'));
   if (sameUuid(self.bitmap, peer.current)) return decide(70, SOURCE);
   if (missedSyncUuid(self, peer, protocol)) return decide(RULE_SYNC_UUID_LOST, corrected(comparison, SOURCE));
-  if (inHistory(self, peer.current)) return decide(80, FULL_SOURCE);
+  if (inHistory(self, peer.current)) return decide(80, source('set-bitmap'));
   if (sameUuid(self.bitmap, peer.bitmap) && !sameUuid(self.bitmap, 0n))
     return decide(90, { kind: 'split-brain-auto-recover' });
   // Two empty entries count as a common ancestor.
@@ -117,7 +114,7 @@ export function byDiskStates({ self, peer }: Comparison84, strategy: Strategy): 
   const isFinal = strategy.kind === 'unrelated-data' || strategy.kind === 'requires-proto';
   if (isFinal || self.isInconsistent === peer.isInconsistent) return strategy;
   const isFull =
-    strategy.kind === 'split-brain-disconnect' || ('how' in strategy && strategy.how === 'set-bitmap');
+    strategy.kind === 'split-brain-disconnect' || (isResync(strategy) && strategy.how === 'set-bitmap');
   return { kind: self.isInconsistent ? 'target' : 'source', how: isFull ? 'set-bitmap' : 'use-bitmap' };
 }
 
@@ -131,7 +128,7 @@ export const mirrored = (comparison: Comparison84): Comparison84 => ({
 
 /** The result as DRBD 8.4 logs it. */
 export function resultNumber(strategy: Strategy): number {
-  if (strategy.kind === 'source' || strategy.kind === 'target')
+  if (isResync(strategy))
     return (strategy.kind === 'source' ? 1 : -1) * (strategy.how === 'set-bitmap' ? 2 : 1);
   if (strategy.kind === 'requires-proto') return -1000 - strategy.protocol;
   if (strategy.kind === 'split-brain-auto-recover') return 100;

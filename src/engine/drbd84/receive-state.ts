@@ -127,8 +127,8 @@ function decide(peerDevice: PeerDevice, state: PeerState, compares: boolean): St
       return 'retry';
     }
     const result = syncHandshake(peerDevice, disk);
-    if (result.kind !== 'go-on') return result.kind;
-    repl = result.repl;
+    if (typeof result === 'string') return result;
+    repl = result;
   } else if (compares && pdsk === DiskState.UpToDate) {
     const verdict = trustWithoutDisk(peerDevice);
     if (typeof verdict === 'string') return verdict;

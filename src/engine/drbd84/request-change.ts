@@ -10,12 +10,12 @@ import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
 import { type ChangeDone, type ClusterChange } from '../model/twopc-state';
-import { wakeStateWaiters, whenStateChanges } from '../model/waiters';
+import { wakeStateWaiters } from '../model/waiters';
 import { sendState } from './announce';
 import { notePrimaryInUuid } from './connect';
 import { awaitAttachAnswer, offerResync } from './offer-resync';
 import { requestResize } from './resize';
-import { connectAgain, sessionOf } from './session';
+import { awaitAnswer, connectAgain, sessionOf } from './session';
 import { whyUnsafe } from './unsafe-changes';
 
 interface Request {
@@ -105,22 +105,17 @@ function ask(connection: Connection, { peerDevice, word }: Request, done: (reply
     link.sendData({ type: 'P_CONN_ST_CHG_REQ', volume: NO_VOLUME, ...fields });
   else link.sendData({ type: 'P_STATE_CHG_REQ', volume: peerDevice?.device.vnr ?? 0, ...fields });
   if (peerDevice === undefined) link.noteDisconnect('asked');
-  const timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
-    onTimer: () => connectAgain(connection, 'The peer has not answered a state change request'),
-  });
-  const waiter = whenStateChanges(resource, () => {
-    if (connection.now.cstate !== ConnectionState.Connected)
-      session.onReply?.(StateCode.ConcurrentStateChange);
-    return false;
-  });
-  session.onReply = (reply) => {
-    session.onReply = undefined;
-    if (peerDevice === undefined) link.noteDisconnect(isSuccess(reply) ? 'agreed' : 'called-off');
-    timer.cancel();
-    waiter.remove();
-    done(reply);
-    wakeStateWaiters(resource);
-  };
+  session.onReply = awaitAnswer(
+    connection,
+    'a state change request',
+    StateCode.ConcurrentStateChange,
+    (reply) => {
+      session.onReply = undefined;
+      if (peerDevice === undefined) link.noteDisconnect(isSuccess(reply) ? 'agreed' : 'called-off');
+      done(reply);
+      wakeStateWaiters(resource);
+    },
+  );
 }
 
 export function receiveReply(connection: Connection, code: number): HandlerResult {

@@ -3,22 +3,20 @@
  * both, and answers if the sender's size differs from that. Both then start the resync of the new storage by themselves.
  */
 import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { giveUp } from '../connection/drop-connection';
-import { receiveSizes as receiveFirstSizes } from '../connection/receive-sizes';
+import { notePeerDiskTooSmall, receiveSizes as receiveFirstSizes } from '../connection/receive-sizes';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
-import { noteRefusal } from '../model/refusals';
 import { type ChangeDone, type ResizePlan } from '../model/twopc-state';
-import { whenStateChanges } from '../model/waiters';
 import { sendSizes, sizesPacket } from '../send/announce';
 import { adoptAgreedSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
 import { changeState } from '../state/transaction';
 import { sendUuids } from './announce';
-import { connectAgain, pauseUntilTask, volumeOf } from './session';
+import { awaitAnswer, connectAgain, pauseUntilTask, volumeOf } from './session';
 import { awaitSyncUuid, storeSyncUuid } from './sync-uuid';
 
 /** A current size of 0 makes the peer answer in any case. */
@@ -27,24 +25,14 @@ export function requestResize(
   { userSize, ddsFlags }: ResizePlan,
   done: ChangeDone,
 ): void {
-  const { connection, resource } = peerDevice;
+  const { connection } = peerDevice;
   const volume = volumeOf(peerDevice);
   sendUuids(peerDevice);
   connection.link.sendData({ ...sizesPacket(peerDevice, ddsFlags), userSize, currentSize: 0 });
-  const timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
-    onTimer: () => connectAgain(connection, 'The peer has not answered a resize'),
-  });
-  const end = (code: number): void => {
+  volume.onSizes = awaitAnswer(connection, 'a resize', StateCode.NeedConnection, (code) => {
     volume.onSizes = undefined;
-    timer.cancel();
-    waiter.remove();
     done(code, []);
-  };
-  const waiter = whenStateChanges(resource, () => {
-    if (connection.now.cstate !== ConnectionState.Connected) end(StateCode.NeedConnection);
-    return false;
   });
-  volume.onSizes = () => end(StateCode.Success);
 }
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
@@ -78,25 +66,19 @@ function followSizes(
   const { diskSize, userSize, currentSize, ddsFlags } = packet;
   const volume = volumeOf(peerDevice);
   const room = device.backing?.maxSectors;
-  if (room === undefined) return volume.onSizes?.();
+  if (room === undefined) return volume.onSizes?.(StateCode.Success);
   // A diskless peer has the size that it took from us, or that of the disk which it will attach again.
   const possible = Math.min(room, diskSize || sizes.maxSize || room);
   const size = userSize > 0 && userSize <= possible ? userSize : possible;
   if (size < device.size && size !== userSize) {
-    logLine(peerDevice, 'error', `The peer's disk size is too small! (${size} < ${device.size} sectors)`);
-    noteRefusal(connection, {
-      kind: 'peer-disk-too-small',
-      volume: device.vnr,
-      available: size,
-      needed: device.size,
-    });
+    logLine(peerDevice, 'error', notePeerDiskTooSmall(peerDevice, size));
     return void giveUp(connection);
   }
   Object.assign(sizes, { dSize: diskSize, uSize: userSize, cSize: size, maxSize: diskSize || sizes.maxSize });
   const hasNewStorage = adoptAgreedSize(device, { size, userSize, ddsFlags });
   if (currentSize !== size || room !== roomBefore) sendSizes(peerDevice, ddsFlags);
   if (hasNewStorage) resyncNewStorage(peerDevice);
-  volume.onSizes?.();
+  volume.onSizes?.(StateCode.Success);
 }
 
 function resyncNewStorage(peerDevice: PeerDevice): void {

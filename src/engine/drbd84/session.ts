@@ -1,7 +1,6 @@
 /** What is kept about a DRBD 8.4 peer while its streams are up. */
-import { Role } from '../../control/contract/states';
-import { reconnect } from '../connection/drop-connection';
-import { logLine } from '../model/object-log';
+import { ConnectionState, Role } from '../../control/contract/states';
+import { reconnectBecause } from '../connection/drop-connection';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult, pauseReading } from '../model/packet-handler';
 import { whenStateChanges } from '../model/waiters';
@@ -18,7 +17,7 @@ class VolumeSession {
   /** `heard` when our disk began to negotiate. The next UUIDs are the peer's answer. */
   heardBeforeAttach: UuidSet | undefined;
   /** Waits for the P_SIZES that answers our resize. */
-  onSizes: (() => void) | undefined;
+  onSizes: ((code: number) => void) | undefined;
 
   get attachAnswered(): boolean {
     return this.heard !== this.heardBeforeAttach;
@@ -60,9 +59,8 @@ export const peerRoleOf = ({ peerDevices }: Connection): Role =>
 
 /** DRBD 8.4 cannot repeat a handshake on the same streams. */
 export function connectAgain(connection: Connection, reason: string): HandlerResult {
-  logLine(connection, 'warning', `${reason}, connecting again.`);
   connection.link.delayNextAttempt();
-  return reconnect(connection);
+  return reconnectBecause(connection, reason);
 }
 
 /** As `pauseReading`, but the next packet is handled in a task of its own. */
@@ -81,4 +79,27 @@ export function handleWhen(connection: Connection, isReady: () => boolean): Hand
     return true;
   });
   return 'again';
+}
+
+/** Waits for the answer to `what`, whose code is given to the returned function. Without one the connection ends: `done` gets `ifLost`. */
+export function awaitAnswer(
+  connection: Connection,
+  what: string,
+  ifLost: number,
+  done: (code: number) => void,
+): (code: number) => void {
+  const { resource } = connection;
+  const timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
+    onTimer: () => connectAgain(connection, `The peer has not answered ${what}`),
+  });
+  const waiter = whenStateChanges(resource, () => {
+    if (connection.now.cstate !== ConnectionState.Connected) end(ifLost);
+    return false;
+  });
+  const end = (code: number): void => {
+    timer.cancel();
+    waiter.remove();
+    done(code);
+  };
+  return end;
 }

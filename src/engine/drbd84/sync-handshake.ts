@@ -10,7 +10,7 @@ import {
   requireProtocol,
   solveSplitBrain,
 } from '../handshake/sync-policies';
-import { logLine } from '../model/object-log';
+import { hex, logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { setBitmapUuid } from '../uuid/stored-uuids';
@@ -53,8 +53,8 @@ export function syncHandshake(peerDevice: PeerDevice, peerDisk: DiskState): Hand
   const { device, peerNodeId, inHandshake } = peerDevice;
   const comparison = comparisonWith(peerDevice, peerDisk);
   const live = makeView(peerDevice, peerDisk, volumeOf(peerDevice).peerRole, !inHandshake);
-  if (comparison === undefined || live === undefined) return { kind: 'retry' };
-  if (inHandshake && announcementOutdated(live)) return { kind: 'retry' };
+  if (comparison === undefined || live === undefined) return 'retry';
+  if (inHandshake && announcementOutdated(live)) return 'retry';
   const { self, peer } = comparison;
   const { rule, strategy } = compareUuids84(comparison);
   logLine(peerDevice, 'info', 'drbd_sync_handshake:');
@@ -63,7 +63,7 @@ export function syncHandshake(peerDevice: PeerDevice, peerDisk: DiskState): Hand
   logLine(peerDevice, 'info', `uuid_compare()=${resultNumber(strategy)} by rule ${rule}`);
   const view = { ...live, selfBits: self.dirtyBits };
   const result = conclude(view, applyPolicies(view, comparison, strategy));
-  if (result.kind === 'go-on' && result.repl === ReplicationState.WFBitMapS && rule === RULE_SYNC_UUID_LOST) {
+  if (result === ReplicationState.WFBitMapS && rule === RULE_SYNC_UUID_LOST) {
     setBitmapUuid(device, peerNodeId, self.history0);
     logOwnUuids(peerDevice, 'Last syncUUID did not get through, corrected:');
   }
@@ -72,8 +72,7 @@ export function syncHandshake(peerDevice: PeerDevice, peerDisk: DiskState): Hand
 
 function logSet(peerDevice: PeerDevice, name: string, set: UuidSet): void {
   const uuids = uuidFields(set.current, set.bitmap, [set.history0, set.history1]);
-  const flags = set.flags.toString(16).toUpperCase();
-  logLine(peerDevice, 'info', `${name} ${uuids} bits:${set.dirtyBits} flags:${flags}`);
+  logLine(peerDevice, 'info', `${name} ${uuids} bits:${set.dirtyBits} flags:${hex(set.flags)}`);
 }
 
 function applyPolicies(view: View, comparison: Comparison84, compared: Strategy): Strategy {
@@ -90,7 +89,7 @@ function applyPolicies(view: View, comparison: Comparison84, compared: Strategy)
     return refuse(view, 'I shall become SyncSource, but I am inconsistent!');
   if (strategy.kind === 'target' && comparison.peer.isInconsistent)
     return refuse(view, 'The peer shall become SyncSource, but it is inconsistent!');
-  return refuseTargetAsPrimary(view, { rule: 'bitmap-peer', strategy }, strategy);
+  return refuseTargetAsPrimary(view, strategy);
 }
 
 /** The rules are not symmetric where each side has the other's current UUID in its history. */
@@ -106,5 +105,5 @@ function refuse({ peerDevice }: View, text: string): Strategy {
     text: `volume ${peerDevice.device.vnr}: ${text}`,
     remedy: "choose the node whose data count, and invalidate the other one or use 'primary --force'",
   });
-  return { kind: 'split-brain-disconnect' };
+  return { kind: 'disconnect' };
 }

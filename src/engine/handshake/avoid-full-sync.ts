@@ -1,11 +1,12 @@
 /** Chooses a resync by bitmap where the bitmap UUIDs do not match, but the two bitmaps are known to cover all differences. */
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../model/lineage';
+import { readBitmapUuid } from '../model/peer-uuids';
 import { hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 import { isAsItWasLost } from '../uuid/unstored-uuid';
 import { setsAllBits } from './bitmap-effects';
 import { type View } from './handshake-view';
-import { type Rule, type Strategy } from './strategy';
+import { type Rule, source, type Strategy, target } from './strategy';
 
 /** `isCompared`: both disks have been connected since their handshake. */
 export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isCompared = false): Strategy {
@@ -13,10 +14,9 @@ export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isComp
   // Not with a kernel module, which as a target sets all bits or clears its own.
   if ((view.peer.flags & OWN_UUID_FLAGS) === 0n) return strategy;
   // Only the source knows whether a full sync is needed. If so, it sets all bits and sends them.
-  if (strategy.kind === 'target' && strategy.how === 'set-bitmap')
-    return { kind: 'target', how: 'use-bitmap' };
+  if (strategy.kind === 'target' && strategy.how === 'set-bitmap') return target('use-bitmap');
   if (strategy.kind !== 'source' || !setsAllBits(view.peerDevice, strategy)) return strategy;
-  return isCompared || bitmapsCover(view) ? { kind: 'source', how: 'use-bitmap' } : strategy;
+  return isCompared || bitmapsCover(view) ? source('use-bitmap') : strategy;
 }
 
 function bitmapsCover({ peerDevice, self, peer }: View): boolean {
@@ -27,4 +27,17 @@ function bitmapsCover({ peerDevice, self, peer }: View): boolean {
   if (hasBeenThroughBasis(peerDevice, lineage)) return true;
   // A sync target's bitmap UUID for us is the UUID that it had when that resync began.
   return isAsItWasLost(peerDevice, (isTarget ? peer.bitmap[self.nodeId] : peer.current) ?? 0n, peer.flags);
+}
+
+/**
+ * A sync target has taken the source's current UUID, and the connection was lost before the source heard of that. The source still has the
+ * earlier UUID as its bitmap UUID, and its bits cover all that the target lacks.
+ */
+export function afterUnheardEnd({ peerDevice, self, peer }: View, rule: Rule): Strategy | undefined {
+  const { mayHaveReached, rsStartUuid } = peerDevice.known;
+  if (rule === 'history-self' && mayHaveReached !== 0n && sameUuid(peer.current, mayHaveReached))
+    return source('use-bitmap');
+  const forUs = peer.bitmap[self.nodeId] ?? 0n;
+  const isFromStart = readBitmapUuid(forUs) === 'behind' && sameUuid(forUs, rsStartUuid);
+  return rule === 'history-peer' && isFromStart ? target('use-bitmap') : undefined;
 }

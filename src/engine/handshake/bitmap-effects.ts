@@ -15,58 +15,44 @@ import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { slotsWithSameUuid } from '../uuid/slots-with-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
-import { type Strategy } from './strategy';
+import { isResync, type Strategy } from './strategy';
 
-export function prepareBitmap(
-  peerDevice: PeerDevice,
-  strategy: Strategy,
-  current: { readonly self: bigint; readonly peer: bigint },
-): void {
-  if (strategy.kind !== 'source' && strategy.kind !== 'target') return;
-  const { device, bitmapSlot } = peerDevice;
-  if (bitmapSlot < 0) return;
-  switch (strategy.how) {
-    case 'if-both-failed':
-    case 'use-bitmap':
-      return;
-    case 'set-bitmap':
-      setBitmap(peerDevice, strategy.kind, current);
-      break;
-    case 'copy-other-bitmap': {
-      const own = device.backing?.slotOf(strategy.node) ?? -1;
-      // For nodes without a slot of their own an unused slot stands in: it has all changes since day 0.
-      const slot = own < 0 && device.backing ? unusedBitmapIndex(device.backing.superblock) : own;
-      const alike = slotsWithSameUuid(device, strategy.node, peerDevice.peerNodeId);
-      if (own >= 0 && alike.some((other) => isPartialSlot(device, other))) {
-        const text = `Setting all bitmap bits, some were cleared for node_id=${strategy.node}`;
-        logLine(peerDevice, 'info', text);
-        setSlot(device, bitmapSlot);
-      } else if (slot >= 0) {
-        const text = `Copying bitmap of peer node_id=${strategy.node} (bitmap_index=${slot})`;
-        logLine(peerDevice, 'info', text);
-        // The peer's own bits stay: they may stand for last writes that were in flight to it, or to its sync source.
-        mergeSlot(device, slot, bitmapSlot);
-        for (const other of alike) mergeSlot(device, other, bitmapSlot);
-      } else {
-        logLine(
-          peerDevice,
-          'info',
-          `Setting all bitmap bits, day0 bm not available node_id=${strategy.node}`,
-        );
-        setSlot(device, bitmapSlot);
-      }
-      // Without a bitmap UUID we would tell third nodes that the peer has our current UUID.
-      if (slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid === 0n)
-        setBitmapUuid(device, peerDevice.peerNodeId, current.peer);
-      break;
-    }
-    case 'clear-bitmap':
-      // Our bits for the source stay: we may hold the last writes of that node, or of a third one that resynced us, which the source never
-      // got and knows nothing about.
-      logLine(peerDevice, 'info', `Resync source provides bitmap (node_id=${strategy.node})`);
-      break;
+/** The current UUIDs that were compared. */
+interface CurrentUuids {
+  readonly self: bigint;
+  readonly peer: bigint;
+}
+
+export function prepareBitmap(peerDevice: PeerDevice, strategy: Strategy, current: CurrentUuids): void {
+  if (!isResync(strategy) || peerDevice.bitmapSlot < 0) return;
+  if (strategy.how === 'set-bitmap') setBitmap(peerDevice, strategy.kind, current);
+  else if (strategy.how === 'copy-other-bitmap') copyBitmap(peerDevice, strategy.node, current.peer);
+  // Our bits for the source stay: we may hold the last writes of that node, or of a third one that resynced us, which the source never
+  // got and knows nothing about.
+  else if (strategy.how === 'clear-bitmap')
+    logLine(peerDevice, 'info', `Resync source provides bitmap (node_id=${strategy.node})`);
+  else return;
+  writeBitmap(peerDevice.device);
+}
+
+function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {
+  const { device, bitmapSlot, peerNodeId } = peerDevice;
+  const superblock = superblockOf(device);
+  const own = device.backing?.slotOf(node) ?? -1;
+  if (setsAllBits(peerDevice, { kind: 'source', how: 'copy-other-bitmap', node })) {
+    const why = own >= 0 ? 'some were cleared for' : 'day0 bm not available';
+    logLine(peerDevice, 'info', `Setting all bitmap bits, ${why} node_id=${node}`);
+    setSlot(device, bitmapSlot);
+  } else {
+    // For nodes without a slot of their own an unused slot stands in: it has all changes since day 0.
+    const slot = own >= 0 ? own : unusedBitmapIndex(superblock);
+    logLine(peerDevice, 'info', `Copying bitmap of peer node_id=${node} (bitmap_index=${slot})`);
+    // The peer's own bits stay: they may stand for last writes that were in flight to it, or to its sync source.
+    for (const from of [slot, ...slotsWithSameUuid(device, node, peerNodeId)])
+      mergeSlot(device, from, bitmapSlot);
   }
-  writeBitmap(device);
+  // Without a bitmap UUID we would tell third nodes that the peer has our current UUID.
+  if (slotOf(superblock, peerNodeId).bitmapUuid === 0n) setBitmapUuid(device, peerNodeId, peersUuid);
 }
 
 /** As sync source: would `prepareBitmap` set all bits? */
@@ -77,11 +63,7 @@ export function setsAllBits({ device, peerNodeId }: PeerDevice, strategy: Strate
   return slotsWithSameUuid(device, strategy.node, peerNodeId).some((slot) => isPartialSlot(device, slot));
 }
 
-function setBitmap(
-  peerDevice: PeerDevice,
-  side: 'source' | 'target',
-  current: { readonly self: bigint; readonly peer: bigint },
-): void {
+function setBitmap(peerDevice: PeerDevice, side: 'source' | 'target', current: CurrentUuids): void {
   const { device, bitmapSlot } = peerDevice;
   if (current.self === UUID_JUST_CREATED) {
     if (device.peerDevices.some((other) => other !== peerDevice && isSync(other.now.repl))) return;

@@ -4,7 +4,7 @@ import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
-import { type Decision, NO_SYNC, type Rule, type Strategy } from './strategy';
+import { type Decision, NO_SYNC, type Rule, source, type Strategy, type SyncHow, target } from './strategy';
 
 /** One side as the comparison sees it. */
 export interface ComparedNode {
@@ -37,9 +37,6 @@ const inHistory = (uuid: bigint, history: readonly bigint[]): boolean =>
 export const nodeWithBitmapUuid = (bitmap: readonly bigint[], uuid: bigint, except: number): number =>
   bitmap.findIndex((entry, node) => node !== except && entry !== 0n && sameUuid(entry, uuid));
 
-type SyncHow = 'if-both-failed' | 'use-bitmap' | 'set-bitmap';
-const source = (how: SyncHow): Strategy => ({ kind: 'source', how });
-const target = (how: SyncHow): Strategy => ({ kind: 'target', how });
 const decide = (rule: Rule, strategy: Strategy): Decision => ({ rule, strategy });
 
 export function compareUuids(comparison: Comparison): Decision {

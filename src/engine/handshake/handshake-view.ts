@@ -8,7 +8,7 @@ import { diskStateFromMetadata } from '../facts/data-trust';
 import { resolvedCurrentUuid } from '../facts/own-uuids';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
-import { logLine } from '../model/object-log';
+import { hex, logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { uuidFields } from '../uuid/uuid-log';
@@ -51,6 +51,7 @@ export function makeView(
   const disk = peerDevice.session.initialStateSent ? peerDevice.announced.disk : device.now.disk;
   const fromMetadata = diskStateFromMetadata(committedDevice(device), 'old');
   const negotiating = disk === DiskState.Negotiating;
+  const seenAs = fromMetadata === DiskState.Inconsistent ? fromMetadata : DiskState.Consistent;
   return {
     peerDevice,
     self: {
@@ -68,11 +69,7 @@ export function makeView(
       flags: uuids.flags,
     },
     ownDisk: negotiating ? fromMetadata : disk,
-    ownDiskAsSeen: negotiating
-      ? fromMetadata === DiskState.Inconsistent
-        ? fromMetadata
-        : DiskState.Consistent
-      : disk,
+    ownDiskAsSeen: negotiating ? seenAs : disk,
     peerDisk,
     peerRole,
     attach,
@@ -92,26 +89,20 @@ export function announcementOutdated(view: View): boolean {
     return false;
   }
   const bitmap = self.bitmap[peerDevice.peerNodeId] ?? 0n;
-  let outdated = false;
-  if (!sameUuid(self.current, peerDevice.announced.currentUuid)) {
-    outdated = true;
-    logLine(peerDevice, 'warning', 'My current UUID changed during handshake.');
-  }
-  if (bitmap !== peerDevice.announced.bitmapUuid) {
-    outdated = true;
-    const from = peerDevice.announced.bitmapUuid.toString(16).toUpperCase();
-    const to = bitmap.toString(16).toUpperCase();
-    logLine(peerDevice, 'warning', `My bitmap UUID changed during handshake. 0x${from} to 0x${to}`);
-  }
-  if (!outdated && peerDevice.announced.formerUuid !== (self.history[0] ?? 0n)) {
-    outdated = true;
-    logLine(peerDevice, 'warning', 'My former UUIDs changed during handshake.');
-  }
-  if (!outdated && turnedInconsistent(peerDevice)) {
-    outdated = true;
-    logLine(peerDevice, 'warning', 'My disk became Inconsistent during handshake.');
-  }
-  if (!outdated || peerDevice.connection.now.cstate !== ConnectionState.Connecting) return false;
+  const { announced, connection } = peerDevice;
+  const changes: string[] = [];
+  if (!sameUuid(self.current, announced.currentUuid))
+    changes.push('My current UUID changed during handshake.');
+  if (bitmap !== announced.bitmapUuid)
+    changes.push(
+      `My bitmap UUID changed during handshake. 0x${hex(announced.bitmapUuid)} to 0x${hex(bitmap)}`,
+    );
+  if (changes.length === 0 && announced.formerUuid !== (self.history[0] ?? 0n))
+    changes.push('My former UUIDs changed during handshake.');
+  if (changes.length === 0 && turnedInconsistent(peerDevice))
+    changes.push('My disk became Inconsistent during handshake.');
+  for (const text of changes) logLine(peerDevice, 'warning', text);
+  if (changes.length === 0 || connection.now.cstate !== ConnectionState.Connecting) return false;
   logLine(peerDevice, 'info', 'uuid_compare()=retry-connect by rule=initial-handshake-changed');
   return true;
 }
@@ -126,8 +117,7 @@ export function logComparison(view: View): void {
   const { peerDevice } = view;
   const line = (name: string, node: ComparedNode, other: number, bits: number): void => {
     const uuids = uuidFields(node.current, node.bitmap[other] ?? 0n, node.history);
-    const flags = (node.flags & ~OWN_UUID_FLAGS).toString(16).toUpperCase();
-    logLine(peerDevice, 'info', `${name} ${uuids} bits:${bits} flags:${flags}`);
+    logLine(peerDevice, 'info', `${name} ${uuids} bits:${bits} flags:${hex(node.flags & ~OWN_UUID_FLAGS)}`);
   };
   logLine(peerDevice, 'info', 'drbd_sync_handshake:');
   line('self', view.self, view.peer.nodeId, view.selfBits);

@@ -120,19 +120,18 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   if (lost === undefined || connection.now.cstate !== ConnectionState.Connected) return;
   const { attempt } = link;
   link.pauseData();
+  const isOver = (): boolean => link.attempt !== attempt || !link.up;
   const goOn = (): void => {
-    if (link.attempt === attempt && link.up) {
-      comparePositions(connection, lost, packet.dagtag);
-      // We were not connected with that Primary, and the peer waits for our position in its stream.
-      if (lost.lostPrimary?.stage !== 'told') letPeerCompare(connection);
-      resource.host.actions.resumeReading(connection);
-    }
+    if (isOver()) return;
+    comparePositions(connection, lost, packet.dagtag);
+    // We were not connected with that Primary, and the peer waits for our position in its stream.
+    if (lost.lostPrimary?.stage !== 'told') letPeerCompare(connection);
+    resource.host.actions.resumeReading(connection);
   };
   // A Primary does not wait for the cleanup, which may wait for a two-phase commit whose packets are queued behind this one.
   const isGone = (): boolean =>
     lost.now.cstate < ConnectionState.Connected &&
     (lost.link.phase !== 'cleanup' || resource.now.role === Role.Primary);
-  const isOver = (): boolean => link.attempt !== attempt || !link.up;
   const awaitLoss = (): void => whenState(resource, () => isGone() || isOver(), goOn);
   if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
   // Checks that the Primary is really gone: a reply to the ping means that only the others have lost it.
@@ -173,13 +172,10 @@ const isComparable = ({ now, device }: PeerDevice): boolean =>
   now.repl <= ReplicationState.Established &&
   (device.now.disk === DiskState.Consistent || device.now.disk === DiskState.UpToDate);
 
-/** Directions of all volumes as one; undefined if they contradict each other or nothing can be said. */
-function commonDirection(peerDevices: readonly PeerDevice[]): Direction | undefined {
-  const directions = new Set(peerDevices.map(byUuids));
-  if (directions.has('incomparable')) return undefined;
-  directions.delete('equal');
-  if (directions.size > 1) return undefined;
-  return [...directions][0] ?? 'equal';
+/** The directions of all volumes as one; `incomparable` also if they contradict each other. */
+function commonDirection(peerDevices: readonly PeerDevice[]): Direction {
+  const [first = 'equal', ...others] = new Set(peerDevices.map(byUuids).filter((one) => one !== 'equal'));
+  return others.length > 0 ? 'incomparable' : first;
 }
 
 function comparePositions(connection: Connection, lost: Connection, dagtag: number): void {
@@ -197,11 +193,10 @@ function comparePositions(connection: Connection, lost: Connection, dagtag: numb
   }
   if (withDisks.length === 0 || !withDisks.every(isComparable)) return settle(connection);
   let direction = commonDirection(withDisks);
-  if (direction === undefined) return settle(connection);
+  if (direction === 'incomparable') return settle(connection);
   if (direction === 'equal' && offset !== 0) direction = offset > 0 ? 'source' : 'target';
-  if (direction === 'source' || direction === 'target')
-    resync(connection, lost, withDisks, direction, offset);
-  else withoutResync(connection, lost, withDisks, offset);
+  if (direction === 'equal') return withoutResync(connection, lost, withDisks, offset);
+  resync(connection, lost, withDisks, direction, offset);
   if (direction === 'target') notePosition(lost, dagtag);
 }
 
@@ -242,9 +237,9 @@ function withoutResync(
   settle(connection);
 }
 
-/** No reconciliation with this peer is pending any more. */
-function settle(connection: Connection): void {
-  if (forgetPending(connection.peerDevices)) settled(connection.resource);
+/** No reconciliation is pending any more with this peer, or for this volume. */
+export function settle({ peerDevices, resource }: Connection | Device): void {
+  if (forgetPending(peerDevices)) settled(resource);
 }
 function forgetPending(peerDevices: readonly PeerDevice[]): boolean {
   const pending = peerDevices.filter(({ reconciliation }) => reconciliation === 'awaiting-peer');
@@ -256,9 +251,4 @@ function settled(resource: Resource): void {
   const doubted = resource.devices.filter((device) => device.now.disk === DiskState.Consistent);
   if (doubted.length === 0 || doubted.some(hasReconcileHold)) return;
   askCluster(resource, 'lost-peer');
-}
-
-/** There was nothing to resync with an UpToDate peer: we have the current data, and no resync is pending. */
-export function settledByUpToDatePeer({ peerDevices, resource }: Device): void {
-  if (forgetPending(peerDevices)) settled(resource);
 }

@@ -4,7 +4,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
 import { sameUuid } from '../model/lineage';
 import { type ComparedNode, nodeWithBitmapUuid } from './compare-uuids';
-import { type Decision, type Strategy } from './strategy';
+import { type Decision, isResync, type Strategy } from './strategy';
 
 export interface DiskView {
   readonly own: DiskState;
@@ -34,8 +34,7 @@ function applies(decision: Decision, { own, peer }: DiskView, protocol: number):
   }
   if (own === peer || own < DiskState.Inconsistent || peer < DiskState.Inconsistent) return false;
   if (peer === DiskState.DUnknown) return false;
-  const ifBothFailed =
-    (strategy.kind === 'source' || strategy.kind === 'target') && strategy.how === 'if-both-failed';
+  const ifBothFailed = isResync(strategy) && strategy.how === 'if-both-failed';
   const weakRule = rule === 'reconnected' || rule === 'lost-quorum' || rule === 'both-off';
   if (weakRule && ifBothFailed) return true;
   return strategy.kind === 'no-sync' && oneInconsistent;

@@ -16,7 +16,7 @@ import { sendBehindUuids } from '../send/announce';
 import { adoptDiskState } from '../state/raise-disk';
 import { afterDeferred, changeState } from '../state/transaction';
 import { expectBitmap } from './expect-bitmap';
-import { settledByUpToDatePeer } from './lost-primary';
+import { settle } from './lost-primary';
 import { compareWhileConnected } from './sync-handshake';
 
 export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boolean): void {
@@ -60,8 +60,8 @@ function waitNoLonger(peerDevice: PeerDevice): void {
 function upgradeWithoutResync(peerDevice: PeerDevice): void {
   const { device, now, resource } = peerDevice;
   if (!mayReturnToUpToDate(committedDevice(device), 'new')) return;
-  if (device.now.disk === DiskState.Consistent && now.pdsk === DiskState.UpToDate)
-    settledByUpToDatePeer(device);
+  // There was nothing to resync with an UpToDate peer, so we have the current data.
+  if (device.now.disk === DiskState.Consistent && now.pdsk === DiskState.UpToDate) settle(device);
   if (device.now.disk !== DiskState.Outdated || now.pdsk < DiskState.Consistent) return;
   // The disk becomes UpToDate by the resync of these blocks instead.
   if (

@@ -24,20 +24,13 @@ export interface SplitBrainDecision {
   readonly demoteFirst?: boolean;
 }
 
-const tie = (view: SplitBrainView): Side => (view.resolveConflicts ? 'target' : 'source');
-
-function leastChanges(view: SplitBrainView): Side {
-  if (view.selfChanges === view.peerChanges) return tie(view);
-  return view.selfChanges < view.peerChanges ? 'target' : 'source';
-}
-function zeroChanges(view: SplitBrainView): Side | undefined {
-  if (view.selfChanges === 0 && view.peerChanges === 0) return tie(view);
-  if (view.peerChanges === 0) return 'source';
-  return view.selfChanges === 0 ? 'target' : undefined;
+function leastChanges({ selfChanges, peerChanges, resolveConflicts }: SplitBrainView): Side {
+  const yields = selfChanges === peerChanges ? resolveConflicts : selfChanges < peerChanges;
+  return yields ? 'target' : 'source';
 }
 
 /** After-sb-0pri: nobody is Primary now. */
-export function zeroPrimaries(view: SplitBrainView): Side {
+function zeroPrimaries(view: SplitBrainView): Side {
   const { selfWasPrimary, peerWasPrimary } = view;
   switch (view.afterSb0) {
     case 'disconnect':
@@ -49,7 +42,7 @@ export function zeroPrimaries(view: SplitBrainView): Side {
       if (selfWasPrimary === peerWasPrimary) return leastChanges(view);
       return selfWasPrimary ? 'target' : 'source';
     case 'discard-zero-changes':
-      return zeroChanges(view) ?? 'undecided';
+      return view.selfChanges === 0 || view.peerChanges === 0 ? leastChanges(view) : 'undecided';
     case 'discard-least-changes':
       return leastChanges(view);
     case 'discard-local':
@@ -59,31 +52,20 @@ export function zeroPrimaries(view: SplitBrainView): Side {
   }
 }
 
-function withPrimaries(
-  view: SplitBrainView,
-  policy: NetOptions['afterSb1pri'] | NetOptions['afterSb2pri'],
-): SplitBrainDecision {
+export function resolveSplitBrain(view: SplitBrainView): SplitBrainDecision {
+  const side = zeroPrimaries(view);
+  if (!view.selfPrimary && !view.peerPrimary) return { side };
   const byRole: Side = view.selfPrimary ? 'source' : 'target';
-  switch (policy) {
+  switch (view.selfPrimary && view.peerPrimary ? view.afterSb2 : view.afterSb1) {
     case 'disconnect':
       return { side: 'undecided' };
-    case 'consensus': {
-      const side = zeroPrimaries(view);
+    case 'consensus':
       return { side: side === byRole ? side : 'undecided' };
-    }
     case 'violently-as0p':
-      return { side: zeroPrimaries(view) };
+      return { side };
     case 'discard-secondary':
       return { side: byRole };
     case 'call-pri-lost-after-sb':
-      return demoting(view, zeroPrimaries(view));
+      return { side, demoteFirst: side === 'target' && view.selfPrimary };
   }
-}
-const demoting = (view: SplitBrainView, side: Side): SplitBrainDecision =>
-  side === 'target' && view.selfPrimary ? { side, demoteFirst: true } : { side };
-
-export function resolveSplitBrain(view: SplitBrainView): SplitBrainDecision {
-  const primaries = Number(view.selfPrimary) + Number(view.peerPrimary);
-  if (primaries === 0) return { side: zeroPrimaries(view) };
-  return withPrimaries(view, primaries === 1 ? view.afterSb1 : view.afterSb2);
 }

@@ -1,7 +1,7 @@
 /** What a handshake can decide for one volume (engine.md 5.7). */
 export type Strategy =
   | { readonly kind: 'no-sync' }
-  | { readonly kind: 'source' | 'target'; readonly how: 'if-both-failed' | 'use-bitmap' | 'set-bitmap' }
+  | { readonly kind: 'source' | 'target'; readonly how: SyncHow }
   /** Take over the bitmap towards node `node` (source), or let the source's bitmap stand alone (target). */
   | { readonly kind: 'source'; readonly how: 'copy-other-bitmap'; readonly node: number }
   | { readonly kind: 'target'; readonly how: 'clear-bitmap'; readonly node: number }
@@ -10,9 +10,10 @@ export type Strategy =
   | { readonly kind: 'unrelated-data' }
   | { readonly kind: 'retry-connect' }
   | { readonly kind: 'requires-proto'; readonly protocol: RequiredProtocol }
-  | { readonly kind: 'sync-target-primary-disconnect' }
-  | { readonly kind: 'sync-target-primary-reconnect' };
+  /** The reason is logged already. */
+  | { readonly kind: 'disconnect' };
 
+export type SyncHow = 'if-both-failed' | 'use-bitmap' | 'set-bitmap';
 export type RequiredProtocol = 91 | 96 | 101 | 124;
 
 export type Rule =
@@ -40,20 +41,16 @@ export interface Decision {
 }
 
 export const NO_SYNC: Strategy = { kind: 'no-sync' };
+export const source = (how: SyncHow): Strategy => ({ kind: 'source', how });
+export const target = (how: SyncHow): Strategy => ({ kind: 'target', how });
 
 /** `source-use-bitmap`, `no-sync`, ...: as in log lines. */
 export function strategyName(strategy: Strategy): string {
-  switch (strategy.kind) {
-    case 'source':
-    case 'target':
-      return `${strategy.kind}-${strategy.how}`;
-    case 'requires-proto':
-      return `requires-proto-${strategy.protocol}`;
-    default:
-      return strategy.kind;
-  }
+  if (isResync(strategy)) return `${strategy.kind}-${strategy.how}`;
+  return strategy.kind === 'requires-proto' ? `requires-proto-${strategy.protocol}` : strategy.kind;
 }
 
+export const isResync = (strategy: Strategy) => 'how' in strategy;
 export const isSource = (strategy: Strategy): boolean => strategy.kind === 'source';
 export const isTarget = (strategy: Strategy): boolean => strategy.kind === 'target';
 export const isSplitBrain = (strategy: Strategy): boolean =>
@@ -61,14 +58,6 @@ export const isSplitBrain = (strategy: Strategy): boolean =>
 
 /** The same sync in the other direction; undefined where there is none. */
 export function reversed(strategy: Strategy): Strategy | undefined {
-  if (strategy.kind !== 'source' && strategy.kind !== 'target') return undefined;
-  const kind = strategy.kind === 'source' ? 'target' : 'source';
-  switch (strategy.how) {
-    case 'if-both-failed':
-    case 'use-bitmap':
-    case 'set-bitmap':
-      return { kind, how: strategy.how };
-    default:
-      return undefined;
-  }
+  if (!isResync(strategy) || 'node' in strategy) return undefined;
+  return isSource(strategy) ? target(strategy.how) : source(strategy.how);
 }

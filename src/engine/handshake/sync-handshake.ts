@@ -15,22 +15,25 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { noteHandshakeUuid } from '../uuid/resync-uuids';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { takeBackOnDisk } from '../uuid/unused-uuids';
-import { avoidFullSync } from './avoid-full-sync';
+import { afterUnheardEnd, avoidFullSync } from './avoid-full-sync';
 import { prepareBitmap } from './bitmap-effects';
 import { type ComparedNode, compareUuids } from './compare-uuids';
 import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
-import { type Decision, isSource, isSplitBrain, type Strategy, strategyName } from './strategy';
+import {
+  type Decision,
+  isResync,
+  isSource,
+  isSplitBrain,
+  source,
+  type Strategy,
+  strategyName,
+  target,
+} from './strategy';
 import { applyPolicies } from './sync-policies';
-import { afterUnheardEnd } from './unheard-end';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
-export type HandshakeResult =
-  | { readonly kind: 'go-on'; readonly repl: ReplicationState }
-  | { readonly kind: 'retry' }
-  | { readonly kind: 'disconnect' }
-  /** `connect --tentative`: the result was only logged. */
-  | { readonly kind: 'dry-run' };
+export type HandshakeResult = ReplicationState | 'retry' | 'disconnect';
 
 /** `peerDisk` and `peerRole` are from the peer's state word; `attach`: a disk is attached on an existing connection (5.10). */
 export function syncHandshake(
@@ -40,8 +43,8 @@ export function syncHandshake(
   attach = false,
 ): HandshakeResult {
   const view = makeView(peerDevice, peerDisk, peerRole, attach);
-  if (view === undefined) return { kind: 'go-on', repl: ReplicationState.Established };
-  if (!attach && announcementOutdated(view)) return { kind: 'retry' };
+  if (view === undefined) return ReplicationState.Established;
+  if (!attach && announcementOutdated(view)) return 'retry';
   logComparison(view);
   noteHandshakeUuid(peerDevice);
   const compared = compare(view);
@@ -49,14 +52,14 @@ export function syncHandshake(
   logLine(peerDevice, 'info', text);
   if (!attach && divergesByUnusedUuid(view, compared)) {
     takeBackOnDisk(peerDevice.device);
-    return { kind: 'retry' };
+    return 'retry';
   }
-  if (divergesByMissedUuids(view, compared)) return { kind: 'retry' };
+  if (divergesByMissedUuids(view, compared)) return 'retry';
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
   if (strategy.kind === 'no-sync' && !attach && wouldClearItsBits(view, decision)) {
     askForPeersBits(view);
-    return { kind: 'retry' };
+    return 'retry';
   }
   return conclude(view, strategy);
 }
@@ -76,10 +79,10 @@ export function compareWhileConnected(
   const view = { ...live, self: { ...live.self, current: peerDevice.announced.currentUuid } };
   let strategy = decideConnected(view, byDisks);
   if (strategy.kind === 'split-brain-auto-recover') {
-    if (pdsk === DiskState.UpToDate) strategy = { kind: 'target', how: 'use-bitmap' };
-    else if (view.ownDisk === DiskState.UpToDate) strategy = { kind: 'source', how: 'use-bitmap' };
+    if (pdsk === DiskState.UpToDate) strategy = target('use-bitmap');
+    else if (view.ownDisk === DiskState.UpToDate) strategy = source('use-bitmap');
   }
-  if (strategy.kind !== 'no-sync' && strategy.kind !== 'source' && strategy.kind !== 'target') {
+  if (strategy.kind !== 'no-sync' && !isResync(strategy)) {
     logLine(peerDevice, 'info', `Unexpected result of handshake() ${strategyName(strategy)}!`);
     return undefined;
   }
@@ -158,8 +161,9 @@ export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskStat
 }
 
 /** The source stores the target's present UUID as its bitmap UUID, in case the connection breaks again. */
-function withoutFullSync({ peerDevice, self, peer }: View, compared: Decision): Decision {
-  const strategy = afterUnheardEnd(peerDevice, compared, self, peer);
+function withoutFullSync(view: View, compared: Decision): Decision {
+  const { peerDevice, peer } = view;
+  const strategy = afterUnheardEnd(view, compared.rule);
   if (strategy === undefined) return compared;
   const text = `strategy = ${strategyName(strategy)}: the end of a resync was not heard`;
   logLine(peerDevice, 'info', text);
@@ -198,21 +202,8 @@ function askForPeersBits({ peerDevice, peerBits, peerDisk }: View): void {
 
 export function conclude(view: View, strategy: Strategy): HandshakeResult {
   const { peerDevice } = view;
-  switch (strategy.kind) {
-    case 'retry-connect':
-    case 'sync-target-primary-reconnect':
-      return { kind: 'retry' };
-    case 'split-brain-auto-recover':
-    case 'split-brain-disconnect':
-    case 'unrelated-data':
-    case 'requires-proto':
-    case 'sync-target-primary-disconnect':
-      return { kind: 'disconnect' };
-    case 'no-sync':
-    case 'source':
-    case 'target':
-      break;
-  }
+  if (strategy.kind === 'retry-connect') return 'retry';
+  if (strategy.kind !== 'no-sync' && !isResync(strategy)) return 'disconnect';
   if (peerDevice.connection.dryRun && !view.attach) {
     const sync =
       strategy.kind === 'no-sync'
@@ -222,10 +213,10 @@ export function conclude(view: View, strategy: Strategy): HandshakeResult {
           } resync.`;
     logLine(peerDevice, 'info', `dry-run connect: ${sync}`);
     noteRefusal(peerDevice.connection, { kind: 'dry-run' });
-    return { kind: 'dry-run' };
+    return 'disconnect';
   }
   prepareBitmap(peerDevice, strategy, currentUuids(view));
-  return { kind: 'go-on', repl: strategyToRepl(view, strategy) };
+  return strategyToRepl(view, strategy);
 }
 
 /** A blank disk may have taken a UUID that is newer than ours, which would look older if we stored it as its bitmap UUID. */
@@ -235,7 +226,7 @@ const currentUuids = (view: View): { self: bigint; peer: bigint } => ({
 });
 
 function strategyToRepl(view: View, strategy: Strategy): ReplicationState {
-  if (strategy.kind !== 'source' && strategy.kind !== 'target') return ReplicationState.Established;
+  if (!isResync(strategy)) return ReplicationState.Established;
   const { WFBitMapS, WFBitMapT, Established } = ReplicationState;
   const self = view.peerDevice.resource.now.role === Role.Primary;
   const peer = view.peerRole === Role.Primary;

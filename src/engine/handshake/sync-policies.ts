@@ -22,8 +22,11 @@ import {
   NO_SYNC,
   type RequiredProtocol,
   reversed,
+  type Rule,
+  source,
   type Strategy,
   strategyName,
+  target,
 } from './strategy';
 
 export function applyPolicies(view: View, decision: Decision): Strategy {
@@ -44,7 +47,7 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   }
   if (isSplitBrain(strategy)) strategy = solveSplitBrain(view, strategy);
   if (!view.attach) strategy = discardMyData(view, strategy);
-  strategy = refuseTargetAsPrimary(view, decision, strategy);
+  strategy = refuseTargetAsPrimary(view, strategy, decision.rule);
   return skipWithoutGoodSource(view, decision, strategy);
 }
 
@@ -56,8 +59,8 @@ function replaceInconsistent({ self, peer }: View): Strategy | undefined {
   const isGood = ({ flags }: ComparedNode): boolean =>
     (flags & (UUID_FLAG.STABLE | UUID_FLAG.INCONSISTENT)) === UUID_FLAG.STABLE;
   const isInconsistent = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.INCONSISTENT) !== 0n;
-  if (isInconsistent(self) && isGood(peer)) return { kind: 'target', how: 'use-bitmap' };
-  if (isInconsistent(peer) && isGood(self)) return { kind: 'source', how: 'use-bitmap' };
+  if (isInconsistent(self) && isGood(peer)) return target('use-bitmap');
+  if (isInconsistent(peer) && isGood(self)) return source('use-bitmap');
   return undefined;
 }
 
@@ -111,10 +114,8 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
     logLine(peerDevice, 'warning', `Split-Brain detected, manually solved. ${sync} from ${from} node`);
   }
   if (isSplitBrain(strategy)) {
-    const text = view.attach
-      ? 'Split-Brain detected during attach but unresolved, dropping connection!'
-      : 'Split-Brain detected but unresolved, dropping connection!';
-    logLine(peerDevice, 'alert', text);
+    const when = view.attach ? ' during attach' : '';
+    logLine(peerDevice, 'alert', `Split-Brain detected${when} but unresolved, dropping connection!`);
     noteDivergence(peerDevice, 'split-brain');
     runHelper('split-brain', peerDevice);
   }
@@ -195,7 +196,7 @@ function discardMyData(view: View, strategy: Strategy): Strategy {
   return other;
 }
 
-export function refuseTargetAsPrimary(view: View, decision: Decision, strategy: Strategy): Strategy {
+export function refuseTargetAsPrimary(view: View, strategy: Strategy, rule?: Rule): Strategy {
   const { peerDevice } = view;
   const { resource, connection, device } = peerDevice;
   if (strategy.kind !== 'target' || strategy.how === 'if-both-failed') return strategy;
@@ -203,37 +204,23 @@ export function refuseTargetAsPrimary(view: View, decision: Decision, strategy: 
   if (resource.now.role !== Role.Primary || device.now.disk < DiskState.Consistent) return strategy;
   const copiesNothing = view.selfBits === 0 && view.peerBits === 0 && strategy.how === 'use-bitmap';
   if (copiesNothing && (view.attach || view.peerDisk === DiskState.UpToDate)) return strategy;
-  switch (connection.options.rrConflict) {
-    case 'violently':
-      logLine(peerDevice, 'warning', 'Becoming SyncTarget, violating the stable-dataassumption');
-      return strategy;
-    case 'auto-discard':
-      if (strategy.how === 'use-bitmap' && decision.rule === 'crashed-primary') {
-        logLine(peerDevice, 'warning', 'reversing resync by auto-discard');
-        return reversed(strategy) ?? strategy;
-      }
-      noteVolumeRefusal(peerDevice, 'primary-is-older');
-      return { kind: 'sync-target-primary-disconnect' };
-    case 'call-pri-lost':
-      runHelper('pri-lost', peerDevice);
-      return refused(view, 'sync-target-primary-disconnect');
-    case 'retry-connect':
-      return refused(view, 'sync-target-primary-reconnect');
-    case 'disconnect':
-      return refused(view, 'sync-target-primary-disconnect');
+  const { rrConflict } = connection.options;
+  if (rrConflict === 'violently') {
+    logLine(peerDevice, 'warning', 'Becoming SyncTarget, violating the stable-dataassumption');
+    return strategy;
   }
-}
-function refused(
-  view: View,
-  kind: 'sync-target-primary-disconnect' | 'sync-target-primary-reconnect',
-): Strategy {
-  const text = view.attach
-    ? 'I shall become SyncTarget during attach, but I am primary!'
-    : 'I shall become SyncTarget, but I am primary!';
-  logLine(view.peerDevice, 'error', text);
-  noteVolumeRefusal(view.peerDevice, 'primary-is-older');
-  if (kind === 'sync-target-primary-reconnect') yieldToNewerData(view.peerDevice);
-  return { kind };
+  if (rrConflict === 'auto-discard' && strategy.how === 'use-bitmap' && rule === 'crashed-primary') {
+    logLine(peerDevice, 'warning', 'reversing resync by auto-discard');
+    return source('use-bitmap');
+  }
+  if (rrConflict === 'call-pri-lost') runHelper('pri-lost', peerDevice);
+  const when = view.attach ? ' during attach' : '';
+  if (rrConflict !== 'auto-discard')
+    logLine(peerDevice, 'error', `I shall become SyncTarget${when}, but I am primary!`);
+  noteVolumeRefusal(peerDevice, 'primary-is-older');
+  if (rrConflict !== 'retry-connect') return { kind: 'disconnect' };
+  yieldToNewerData(peerDevice);
+  return { kind: 'retry-connect' };
 }
 
 /** A missed end of a resync is repaired only from a good source (5.9 step 10). */

@@ -35,6 +35,7 @@ export function logLine(object: LoggedObject, level: LogLevel, text: string): vo
   resourceOf(object).host.ports.log.write(level, logPrefix(object) + text);
 }
 
+export const hex = (value: bigint): string => value.toString(16).toUpperCase();
 /** A UUID as log lines print it: 16 upper-case hexadecimal digits. */
 export const hex16 = (value: bigint): string =>
   BigInt.asUintN(64, value).toString(16).toUpperCase().padStart(16, '0');

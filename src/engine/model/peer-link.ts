@@ -85,7 +85,6 @@ export class PeerLink {
   /** Scheduler time by which something must come on the control stream. */
   controlDeadline = 0;
 
-  koCount = 0;
   /** The reader stands at a data packet whose handler wants to see it again. */
   private retryPacket = false;
 

@@ -4,7 +4,7 @@ import { ConnectionState, DiskState, Role } from '../../control/contract/states'
 import { TWOPC_FLAG } from '../../wire/twopc';
 import { lostSincePrepare } from '../facts/far-primaries';
 import { changedField, type ChangeWord, describeChange, EMPTY_CHANGE } from '../model/change-words';
-import { logLine } from '../model/object-log';
+import { hex, logLine } from '../model/object-log';
 import { type Connection, directlyConnected, ownNode, type Resource } from '../model/objects';
 import { handshakeOutcome } from '../model/session';
 import {
@@ -35,8 +35,6 @@ import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 import { cannotBeOutdated, outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
 import { isConnected } from '../facts/derived';
 import { sendState } from '../send/announce';
-
-const hex = (mask: NodeMask): string => mask.toString(16).toUpperCase();
 
 /** Queues a requested change; `done` is called when it was made, refused or found impossible. */
 export function changeClusterWide(resource: Resource, change: ClusterChange, done: ChangeDone): void {

@@ -264,17 +264,17 @@ describe('in a handshake', () => {
     setBitmapUuid(device, b.peerNodeId, FIRST);
     sees(b, Established, UpToDate, THIRD, UUID_FLAG.STABLE).bitmapUuids[0] = FIRST;
     b.announced = { ...b.announced, uuidFlags: UUID_FLAG.INCONSISTENT };
-    expect(syncHandshake(b, UpToDate, Role.Primary, true)).toEqual({ kind: 'go-on', repl: WFBitMapT });
+    expect(syncHandshake(b, UpToDate, Role.Primary, true)).toBe(WFBitMapT);
   });
 
   test.each([
-    [Consistent, 'go-on'],
+    [Consistent, ReplicationState.Established],
     [Inconsistent, 'retry'],
-  ])('a disk that was announced while it was attached, and has state %s now: %s', (disk, kind) => {
+  ])('a disk that was announced while it was attached, and has state %s now: %s', (disk, result) => {
     const { b } = host(disk, FIRST);
     sees(b, Off, DUnknown, FIRST);
     b.session.initialStateSent = true;
     b.announced = { ...b.announced, currentUuid: FIRST, disk: Negotiating };
-    expect(syncHandshake(b, Inconsistent, Role.Secondary).kind).toBe(kind);
+    expect(syncHandshake(b, Inconsistent, Role.Secondary)).toBe(result);
   });
 });
