@@ -1,5 +1,6 @@
 /** Attach a disk (engine.md 9.1): open and check, take over its meta-data, agree with the connected peers. */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { type ControlReply } from '../../control/contract/requests';
 import { DiskState, diskStateName, Role } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -11,10 +12,9 @@ import { type BackingDevice } from '../disk/backing-device';
 import { holdsOlderData } from '../facts/data-trust';
 import { determineSize, sizeOfPeers } from '../facts/device-size';
 import { holdsAllCompleted } from '../facts/node-data';
-import { changeWord } from '../model/change-words';
 import { adoptDisk, beginAttach, endAttach, noteDiskClosed } from '../model/device-disk';
 import { sameUuid, withoutPrimaryBit } from '../model/lineage';
-import { outOfSyncBits, setAllSlots, setSlot } from '../model/meta-data';
+import { outOfSyncBits, setAllSlots, setSlot, slotOf } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
@@ -27,12 +27,13 @@ import { adoptDagtag } from '../send/transfer-log';
 import { setSize } from '../size/persist-size';
 import { loadQuorum } from '../state/members';
 import { afterDeferred, changeState } from '../state/transaction';
+import { diskChange } from '../twopc/cluster-change';
 import { changeClusterWide } from '../twopc/coordinator';
 import { loadLastWrites, reviewCrash } from '../uuid/last-writes';
 import { noteAttached } from '../uuid/note-node-data';
 import { pushHistory, setCurrentUuid } from '../uuid/stored-uuids';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
-import { type Answer, OK, type Refusal, refuse, refuseWith } from './answer';
+import { type Answer, OK, refuse, refuseWith } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { tellUnusedDisk } from './unused-disk';
 
@@ -49,7 +50,7 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
   };
   beginAttach(device, diskOptions(request.options));
   openBackingFor(device, request, {
-    onAttachFailed: (failure) => fail(device, failure, answer),
+    onAttachFailed: (failure) => fail(device, refuseWith(failure), answer),
     onBackingOpened: (backing) => {
       // Writes in flight without this disk must have reached the peers before the UUIDs are compared.
       const goOn = drainWrites(device, () =>
@@ -62,13 +63,13 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
   });
 }
 
-function fail(device: Device, refusal: Refusal, answer: Answer): void {
+function fail(device: Device, refusal: ControlReply, answer: Answer): void {
   endAttach(device, 'failed');
   wakeStateWaiters(device.resource);
-  answer(refuseWith(refusal));
+  answer(refusal);
 }
 
-function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answer: Answer): void {
+function abandon(device: Device, backing: BackingDevice, refusal: ControlReply, answer: Answer): void {
   const done = (): void => fail(device, refusal, answer);
   // The meta-data could not be written either, and the disk is detaching already.
   if (backing.leaving) return whenState(device.resource, () => device.backing === undefined, done);
@@ -86,7 +87,8 @@ function abandon(device: Device, backing: BackingDevice, refusal: Refusal, answe
 
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
-  const giveUp = (code: number, info?: string): void => abandon(device, backing, { code, info }, answer);
+  const giveUp = (code: number, ...info: string[]): void =>
+    abandon(device, backing, refuse(code, ...info), answer);
   if (device.forceDetach) return giveUp(StateCode.IsDiskless, 'The disk was detached by force meanwhile.');
   // We have agreed to a resize while this disk was not attached.
   if (resource.twopc.remote?.resize?.volume === device.vnr || backing.maxSectors < device.size)
@@ -97,7 +99,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   if (!isSuccess(code)) return giveUp(code);
   adoptDisk(device, backing);
   const refusal = adoptMetadata(device, backing);
-  if (refusal !== undefined) return giveUp(refusal.code, refusal.info);
+  if (refusal !== undefined) return giveUp(refusal.code, ...refusal.infoTexts);
   logLine(device, 'info', `Maximum number of peer devices = ${backing.superblock.bmMaxPeers}`);
   recomputeWriteOrdering(resource);
   const size = determineSize(device, false, sizeOfPeers(device));
@@ -178,17 +180,15 @@ function followRole(superblock: Superblock09, primary: boolean): void {
 }
 
 /** Flags, member set, dagtag and bitmap slots from the superblock. */
-function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefined {
+function adoptMetadata(device: Device, backing: BackingDevice): ControlReply | undefined {
   const { resource } = device;
   const { superblock } = backing;
   if (superblock.nodeId === -1) {
     superblock.nodeId = resource.nodeId;
     backing.markDirty();
   } else if (superblock.nodeId !== resource.nodeId) {
-    return {
-      code: ErrorCode.MetaInvalid,
-      info: `ambiguous node id: meta-data: ${superblock.nodeId}, config: ${resource.nodeId}`,
-    };
+    const info = `ambiguous node id: meta-data: ${superblock.nodeId}, config: ${resource.nodeId}`;
+    return refuse(ErrorCode.MetaInvalid, info);
   }
   adoptDagtag(resource, superblock);
   const slots = allocateBitmapSlots(device);
@@ -206,7 +206,6 @@ function adoptMetadata(device: Device, backing: BackingDevice): Refusal | undefi
   loadQuorum(device, superblock);
   loadLastWrites(device, backing);
   forgetFormerConnections(resource);
-
   noteAttached(device, superblock);
   return undefined;
 }
@@ -254,10 +253,9 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (failed: bo
   }
   // Moving the meta-data was interrupted (move-meta-data.ts): no bit of the bitmap means anything.
   if (superblock.peers.every(demandsFullSync)) setAllSlots(device);
-  const demanded = device.peerDevices.filter(({ peerNodeId }) => {
-    const slot = superblock.peers[peerNodeId];
-    return slot !== undefined && demandsFullSync(slot);
-  });
+  const demanded = device.peerDevices.filter(({ peerNodeId }) =>
+    demandsFullSync(slotOf(superblock, peerNodeId)),
+  );
   for (const peerDevice of demanded) {
     logLine(peerDevice, 'info', 'Assuming that all blocks are out of sync (aka FullSync)');
     if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
@@ -266,10 +264,7 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (failed: bo
   if (demanded.length === 0) return next(false);
   backing.bitmapWriter.writeDirty((error) => {
     if (error !== 0) return next(true);
-    for (const { peerNodeId } of demanded) {
-      const slot = superblock.peers[peerNodeId];
-      if (slot !== undefined) slot.flags &= ~PeerFlag.FULL_SYNC;
-    }
+    for (const { peerNodeId } of demanded) slotOf(superblock, peerNodeId).flags &= ~PeerFlag.FULL_SYNC;
     backing.markDirty();
     next(false);
   });
@@ -280,61 +275,44 @@ const demandsFullSync = ({ flags }: Superblock09['peers'][number]): boolean =>
 function negotiate(device: Device, answer: Answer): void {
   const { resource } = device;
   const wasPrimary = ((device.backing?.superblock.flags ?? 0) & DeviceFlag.CRASHED_PRIMARY) !== 0;
-  changeClusterWide(
-    resource,
-    {
-      kind: 'change',
-      options: { tag: 'attach', verbose: true },
-      volume: device.vnr,
-      target: undefined,
-      edit: () => {
-        device.next.disk = DiskState.Negotiating;
-      },
-      word: () => changeWord({ disk: DiskState.Negotiating }),
-    },
-    (code, infoTexts) => {
-      // One disk of a volume negotiates at a time.
-      if (code === StateCode.InTransientState && isPeerNegotiating(device))
-        return whenState(
-          resource,
-          () => !isPeerNegotiating(device),
-          () => negotiate(device, answer),
-        );
-      endAttach(device, 'asked-peers');
-      const { backing } = device;
-      if (!isSuccess(code) && backing !== undefined) {
-        const info =
-          code === StateCode.RefusedByPeer
-            ? 'Probably this node is marked as intentional diskless on a peer'
-            : infoTexts[0];
-        return abandon(device, backing, { code, info }, answer);
-      }
-      if (wasPrimary && backing !== undefined) reviewCrash(device, backing);
-      whenNegotiated(device, answer);
-    },
-  );
+  changeClusterWide(resource, diskChange(device, DiskState.Negotiating, 'attach'), (code, infoTexts) => {
+    // One disk of a volume negotiates at a time.
+    if (code === StateCode.InTransientState && isPeerNegotiating(device))
+      return whenState(
+        resource,
+        () => !isPeerNegotiating(device),
+        () => negotiate(device, answer),
+      );
+    endAttach(device, 'asked-peers');
+    const { backing } = device;
+    if (!isSuccess(code) && backing !== undefined) {
+      const info =
+        code === StateCode.RefusedByPeer
+          ? 'Probably this node is marked as intentional diskless on a peer'
+          : infoTexts[0];
+      return abandon(device, backing, refuseWith({ code, info }), answer);
+    }
+    if (wasPrimary && backing !== undefined) reviewCrash(device, backing);
+    whenNegotiated(device, answer);
+  });
 }
 const isPeerNegotiating = ({ peerDevices, now }: Device): boolean =>
   now.disk === DiskState.Attaching && peerDevices.some((peer) => peer.now.pdsk === DiskState.Negotiating);
 
-const isUndecided = (disk: DiskState): boolean =>
-  disk === DiskState.Attaching || disk === DiskState.Negotiating || disk === DiskState.Detaching;
-
 function whenNegotiated(device: Device, answer: Answer): void {
-  const { resource } = device;
-  whenState(
-    resource,
-    () => !isUndecided(device.now.disk),
-    () => {
-      const { disk } = device.now;
-      afterDeferred(resource, () => {
-        if (disk > DiskState.Negotiating) {
-          device.options = { ...device.options, intentionalDiskless: false };
-          return answer(OK);
-        }
-        const info = `attach negotiation ended in unexpected state ${diskStateName(disk)}`;
-        answer(refuse(ErrorCode.DataNotCurrent, info));
-      });
-    },
-  );
+  const { resource, now } = device;
+  const { Attaching, Negotiating, Detaching } = DiskState;
+  const isDecided = (): boolean =>
+    now.disk !== Attaching && now.disk !== Negotiating && now.disk !== Detaching;
+  whenState(resource, isDecided, () => {
+    const { disk } = now;
+    afterDeferred(resource, () => {
+      if (disk > Negotiating) {
+        device.options = { ...device.options, intentionalDiskless: false };
+        return answer(OK);
+      }
+      const info = `attach negotiation ended in unexpected state ${diskStateName(disk)}`;
+      answer(refuse(ErrorCode.DataNotCurrent, info));
+    });
+  });
 }

@@ -3,12 +3,12 @@ import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
 import { drainWrites } from '../data/writes/drain-writes';
 import { openersOf } from '../facts/opener-texts';
-import { changeWord } from '../model/change-words';
 import { noteForcedDetach } from '../model/device-disk';
 import { type Device } from '../model/objects';
 import { type ChangeDone } from '../model/twopc-state';
 import { whenState } from '../model/waiters';
 import { changeState } from '../state/transaction';
+import { diskChange } from '../twopc/cluster-change';
 import { changeClusterWide } from '../twopc/coordinator';
 import { createUuidBeforeLeaving } from '../uuid/create-needed-uuid';
 
@@ -32,7 +32,8 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
   }
   // Completed writes may be on this disk only, above all under protocol A or B: let them reach the peers first.
   const goOn = drainWrites(device, () => {
-    createUuidBeforeLeaving(resource, () => detachGracefully(device, options.tag, ended));
+    const change = diskChange(device, DiskState.Detaching, options.tag);
+    createUuidBeforeLeaving(resource, () => changeClusterWide(resource, change, ended));
   });
   const ended: ChangeDone = (code, infoTexts) => {
     goOn();
@@ -45,21 +46,4 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
     const isClosed = (): boolean => device.now.disk === DiskState.Diskless && device.backing === undefined;
     whenState(resource, isClosed, () => done(ErrorCode.NoError, infoTexts));
   };
-}
-
-function detachGracefully(device: Device, tag: string, done: ChangeDone): void {
-  changeClusterWide(
-    device.resource,
-    {
-      kind: 'change',
-      options: { tag, verbose: true },
-      volume: device.vnr,
-      target: undefined,
-      edit: () => {
-        device.next.disk = DiskState.Detaching;
-      },
-      word: () => changeWord({ disk: DiskState.Detaching }),
-    },
-    done,
-  );
 }

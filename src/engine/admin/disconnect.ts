@@ -1,5 +1,5 @@
 /** Graceful and forced disconnects (engine.md 6.2). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { ErrorCode, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
@@ -9,12 +9,13 @@ import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
 import { noteFarPrimaries } from '../state/note-far-primaries';
 import { afterDeferred, changeState } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
-import { forgetWish } from './connect-wishes';
 import { noteLeftOut } from '../twopc/keep-votes';
 import { isDetached } from '../facts/data-trust';
 import { isConnected } from '../facts/derived';
 import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
+import { atMostOutdated } from '../twopc/remote-edit';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
+import { cancelPostponedConnect } from './connect';
 
 export interface DisconnectOptions {
   readonly force: boolean;
@@ -31,12 +32,10 @@ const UUID_PATIENCE = 10_000;
 const MAX_ROUNDS = 16;
 
 export function disconnect(connection: Connection, options: DisconnectOptions, done: ChangeDone): void {
-  forgetWish(connection);
+  cancelPostponedConnect(connection);
   if (options.force) {
     if (connection.now.cstate === ConnectionState.Connected) connection.link.withdrawAcks();
-    const code = setDisconnecting(connection, options.tag);
-    finish(connection, options, code, [], done);
-    return;
+    return finish(connection, options, setDisconnecting(connection, options.tag), [], done);
   }
   const { resource } = connection;
   const inNeed = (): Device[] =>
@@ -75,10 +74,6 @@ function outdated(
   return resource.usesQuorum && connection.peerDevices.some(isGone) ? 'nobody' : 'peer';
 }
 
-/** A diskless node stays diskless. */
-const atMostOutdated = (disk: DiskState): DiskState =>
-  disk > DiskState.Outdated ? DiskState.Outdated : disk;
-
 function tryDisconnect(
   connection: Connection,
   options: DisconnectOptions,
@@ -105,9 +100,9 @@ function tryDisconnect(
           noteLeftOut(resource, [connection], outcome.targetReachable);
         if (outcome !== undefined)
           noteFarPrimaries(resource, outcome.primaryNodes, hasQuorum && arePrimariesIncapable(outcome));
-        for (const peerDevice of connection.peerDevices) {
-          if (who === 'peer') peerDevice.next.pdsk = atMostOutdated(peerDevice.next.pdsk);
-          if (who === 'own') peerDevice.device.next.disk = atMostOutdated(peerDevice.device.next.disk);
+        for (const { next, device } of connection.peerDevices) {
+          if (who === 'peer') next.pdsk = atMostOutdated(next.pdsk);
+          if (who === 'own') device.next.disk = atMostOutdated(device.next.disk);
         }
       },
       word: () =>
@@ -126,7 +121,6 @@ function tryDisconnect(
       if (code === StateCode.IsDiskless || code === StateCode.LowerThanOutdated) {
         return finish(connection, options, setDisconnecting(connection, options.tag), infoTexts, done);
       }
-      if (!isSuccess(code)) return done(code, infoTexts);
       finish(connection, options, code, infoTexts, done);
     },
   );

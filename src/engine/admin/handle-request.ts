@@ -1,10 +1,16 @@
 /** The entry point of control requests: one function per command. */
-import { type ControlRequest } from '../../control/contract/requests';
-import { type Device, type HostState } from '../model/objects';
+import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import {
+  type Connection,
+  type Device,
+  type HostState,
+  type PeerDevice,
+  type Resource,
+} from '../model/objects';
 import { refreshDerivedState } from '../state/transaction';
-import { type Answer, onMinor, onPeer, onPeerDevice, onResource } from './answer';
+import { type Answer, findMinor, findPeer, findPeerDevice, findResource } from './answer';
 import { attach } from './attach';
-import { connectWhenAlone } from './connect-when-alone';
+import { connectWhenAlone } from './connect';
 import {
   changeDiskOptions,
   deleteMinor,
@@ -61,68 +67,77 @@ const storing =
     afterAttach(device, answer, () => handle(device, request, whenStored([device], answer)));
 
 function dispatch(host: HostState, request: ControlRequest, answer: Answer): void {
+  const on = <R, T extends Resource | Device | Connection | PeerDevice>(
+    find: (host: HostState, request: R) => T | ControlReply,
+    given: R,
+    handle: (object: T, request: R, answer: Answer) => void,
+  ): void => {
+    const found = find(host, given);
+    if ('code' in found) answer(found);
+    else handle(found, given, answer);
+  };
   switch (request.command) {
     case 'new-resource':
       return newResource(host, request, answer);
     case 'resource-options':
-      return onResource(host, request, answer, changeResourceOptions);
+      return on(findResource, request, changeResourceOptions);
     case 'rename-resource':
-      return onResource(host, request, answer, renameResource);
+      return on(findResource, request, renameResource);
     case 'del-resource':
-      return onResource(host, request, answer, deleteResource);
+      return on(findResource, request, deleteResource);
     case 'down':
-      return onResource(host, request, answer, down);
+      return on(findResource, request, down);
     case 'primary':
     case 'secondary':
-      return onResource(host, request, answer, setRoleRequest);
+      return on(findResource, request, setRoleRequest);
     case 'new-minor':
-      return onResource(host, request, answer, newMinor);
+      return on(findResource, request, newMinor);
     case 'del-minor':
-      return onMinor(host, request, answer, deleteMinor);
+      return on(findMinor, request, deleteMinor);
     case 'attach':
-      return onMinor(host, request, answer, attach);
+      return on(findMinor, request, attach);
     case 'disk-options':
-      return onMinor(host, request, answer, changeDiskOptions);
+      return on(findMinor, request, changeDiskOptions);
     case 'detach':
-      return onMinor(host, request, answer, detachMinor);
+      return on(findMinor, request, detachMinor);
     case 'resize':
-      return onMinor(host, request, answer, storing(resize));
+      return on(findMinor, request, storing(resize));
     case 'new-current-uuid':
-      return onMinor(host, request, answer, (device) =>
+      return on(findMinor, request, (device) =>
         afterAttach(device, answer, () => newCurrentUuidRequest(device, request, answer)),
       );
     case 'invalidate':
-      return onMinor(host, request, answer, storing(invalidate));
+      return on(findMinor, request, storing(invalidate));
     case 'suspend-io':
-      return onMinor(host, request, answer, suspendIo);
+      return on(findMinor, request, suspendIo);
     case 'resume-io':
-      return onMinor(host, request, answer, resumeIo);
+      return on(findMinor, request, resumeIo);
     case 'outdate':
-      return onMinor(host, request, answer, storing(outdate));
+      return on(findMinor, request, storing(outdate));
     case 'new-peer':
-      return onResource(host, request, answer, newPeer);
+      return on(findResource, request, newPeer);
     case 'net-options':
-      return onPeer(host, request, answer, changeNetOptions);
+      return on(findPeer, request, changeNetOptions);
     case 'del-peer':
     case 'disconnect':
-      return onPeer(host, request, answer, removePeer);
+      return on(findPeer, request, removePeer);
     case 'new-path':
     case 'del-path':
-      return onPeer(host, request, answer, changePath);
+      return on(findPeer, request, changePath);
     case 'connect':
-      return onPeer(host, request, answer, connectWhenAlone);
+      return on(findPeer, request, connectWhenAlone);
     case 'forget-peer':
-      return onResource(host, request, answer, forgetPeer);
+      return on(findResource, request, forgetPeer);
     case 'peer-device-options':
-      return onPeerDevice(host, request, answer, changePeerDeviceOptions);
+      return on(findPeerDevice, request, changePeerDeviceOptions);
     case 'invalidate-remote':
-      return onPeerDevice(host, request, answer, invalidateRemote);
+      return on(findPeerDevice, request, invalidateRemote);
     case 'pause-sync':
     case 'resume-sync':
-      return onPeerDevice(host, request, answer, pauseOrResumeSync);
+      return on(findPeerDevice, request, pauseOrResumeSync);
     case 'verify':
-      return onPeerDevice(host, request, answer, verify);
+      return on(findPeerDevice, request, verify);
     case 'get-timeout-type':
-      return onPeerDevice(host, request, answer, getTimeoutType);
+      return on(findPeerDevice, request, getTimeoutType);
   }
 }

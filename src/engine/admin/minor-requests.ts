@@ -17,15 +17,15 @@ import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { isConnected } from '../facts/derived';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeOptionsOfDisk } from '../model/device-disk';
-import { setAllSlots } from '../model/meta-data';
+import { setAllSlots, writeBitmap } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
 import { forgetViolation } from '../model/violation';
 import { deviceOptions, diskOptions } from '../options';
 import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { createNeededUuids } from '../uuid/create-needed-uuid';
-import { type Answer, OK, refuse } from './answer';
-import { beginBitmap, goesWithoutBitmap } from './bitmap-option';
+import { type Answer, invalid, OK, refuse } from './answer';
+import { goesWithoutBitmap } from './bitmap-slots';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
 import { NOT_STORED } from './stored-result';
@@ -37,18 +37,17 @@ export function newMinor(resource: Resource, request: NewMinor, answer: Answer):
   const { host } = resource;
   const { minor, volume } = request;
   if (minor < 0 || minor > MAX_MINOR) {
-    return answer(refuse(ErrorCode.InvalidRequest, 'requested minor out of range'));
+    return answer(invalid('requested minor out of range'));
   }
   if (volume < 0 || volume > MAX_VOLUME) {
-    return answer(refuse(ErrorCode.InvalidRequest, 'requested volume id out of range'));
+    return answer(invalid('requested volume id out of range'));
   }
   if (host.minors.has(minor) || resource.volume(volume)) {
     return answer(refuse(ErrorCode.MinorOrVolumeExists));
   }
   const refused = deviceOptionRefusal(request.options);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
-  const device = createDevice(resource, minor, volume, deviceOptions(request.options));
-  host.deviceAppeared(device);
+  host.deviceAppeared(createDevice(resource, minor, volume, deviceOptions(request.options)));
   answer(OK);
 }
 
@@ -76,17 +75,18 @@ export function changeDiskOptions(device: Device, request: ChangeDiskOptions, an
   const base = request.setDefaults ? undefined : device.diskOptions;
   const { size, bitmap } = device.diskOptions;
   const options = { ...diskOptions(request.options, base), size };
-  if (bitmap && !options.bitmap)
-    return answer(refuse(ErrorCode.InvalidRequest, 'Online freeing of the bitmap not supported'));
+  if (bitmap && !options.bitmap) return answer(invalid('Online freeing of the bitmap not supported'));
   const getsBitmap = options.bitmap && goesWithoutBitmap(device);
   changeOptionsOfDisk(device, options);
   device.backing.activityLog.resize(options.alExtents);
   recomputeWriteOrdering(device.resource);
   reconsiderResyncAfter(device);
   reconsiderActivityLog(device, (error) => {
-    if (error !== 0) answer(NOT_STORED);
-    else if (getsBitmap) beginBitmap(device, answer);
-    else answer(OK);
+    if (error !== 0) return answer(NOT_STORED);
+    if (!getsBitmap) return answer(OK);
+    // A kernel module that used this disk with `bitmap no` has kept no record of its writes.
+    setAllSlots(device);
+    writeBitmap(device, (later) => answer(later === 0 ? OK : NOT_STORED));
   });
 }
 
@@ -132,13 +132,10 @@ export function invalidate(device: Device, request: Invalidate, answer: Answer):
 /** Not beside a connected peer, which would have no say: this may be a diskless Primary's only disk. */
 function invalidateAlone(device: Device, answer: Answer): void {
   const { resource } = device;
-  if (resource.connections.some(isConnected))
-    return answer(
-      refuse(
-        StateCode.NoUpToDateDisk,
-        'No connected peer can be the source. Connect one with a disk, or disconnect from all.',
-      ),
-    );
+  if (resource.connections.some(isConnected)) {
+    const text = 'No connected peer can be the source. Connect one with a disk, or disconnect from all.';
+    return answer(refuse(StateCode.NoUpToDateDisk, text));
+  }
   const code = changeState(resource, { tag: 'invalidate', verbose: true }, () => {
     device.next.disk = DiskState.Inconsistent;
   });

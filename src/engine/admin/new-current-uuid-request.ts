@@ -23,7 +23,11 @@ export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, a
   const { superblock } = device.backing ?? {};
   if (superblock === undefined) return answer(refuse(ErrorCode.NoDisk));
   const { clearBitmap, forceResync } = request;
-  const fresh = freshPeers(device, clearBitmap || forceResync);
+  // While our disk is just created, established peers can be told to take our new UUID.
+  const isInitial = (clearBitmap || forceResync) && superblock.currentUuid === UUID_JUST_CREATED;
+  const fresh = device.peerDevices.filter(
+    ({ now }) => isInitial && now.repl === ReplicationState.Established,
+  );
   const others = device.peerDevices.filter((peer) => !fresh.includes(peer));
   if (others.some((peer) => peer.now.repl !== ReplicationState.Off))
     return answer(refuse(ErrorCode.Connected));
@@ -38,12 +42,6 @@ export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, a
   newCurrentUuidByAdmin(device, (isStored) =>
     isStored ? afterRotation(device, request, fresh, diskful, answer) : answer(NOT_STORED),
   );
-}
-
-/** Established peers, while our disk is just created: they can be told to take our new UUID. */
-function freshPeers(device: Device, wanted: boolean): PeerDevice[] {
-  if (!wanted || device.backing?.superblock.currentUuid !== UUID_JUST_CREATED) return [];
-  return device.peerDevices.filter((peer) => peer.now.repl === ReplicationState.Established);
 }
 
 function afterRotation(

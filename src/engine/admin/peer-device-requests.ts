@@ -2,6 +2,7 @@
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import {
   type ChangePeerDeviceOptions,
+  type ControlReply,
   type GetTimeoutType,
   type InvalidateRemote,
   type PauseOrResumeSync,
@@ -25,7 +26,7 @@ import { afterDeferred, changeState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, OK, type Refusal, refuse, refuseWith } from './answer';
+import { type Answer, invalid, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { whenStored } from './stored-result';
 
@@ -38,27 +39,24 @@ export function changePeerDeviceOptions(
   const options = peerDeviceOptions(request.options, base);
   const changesSlot = options.bitmap !== peerDevice.options.bitmap;
   const refusal = changeBitmap(peerDevice, options);
-  if (refusal !== undefined) return answer(refuseWith(refusal));
+  if (refusal !== undefined) return answer(refusal);
   peerDevice.options = options;
-
+  const { connection, now, device } = peerDevice;
   // A DRBD 8.4 peer adopts our rates.
-  if (
-    peerDevice.connection.capabilities.speaks84 &&
-    peerDevice.now.repl > ReplicationState.Off &&
-    peerDevice.device.backing
-  )
+  if (connection.capabilities.speaks84 && now.repl > ReplicationState.Off && device.backing)
     sendSyncParameters(peerDevice);
-  whenStored(changesSlot ? [peerDevice.device] : [], answer)(OK);
+  whenStored(changesSlot ? [device] : [], answer)(OK);
 }
 
 /** A peer becomes intentionally diskless, or stops being so: it gives up or gets a bitmap slot (engine.md 9.7). */
-function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Refusal | undefined {
+function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): ControlReply | undefined {
   const { device, now } = peerDevice;
   const { backing } = device;
   if (options.bitmap === peerDevice.options.bitmap || backing === undefined) return undefined;
   const slot = backing.superblock.peers[peerDevice.peerNodeId];
   if (!options.bitmap) {
-    if (now.pdsk !== DiskState.Diskless && now.pdsk !== DiskState.DUnknown) return invalid(BOTH_HAVE_DISKS);
+    if (now.pdsk !== DiskState.Diskless && now.pdsk !== DiskState.DUnknown)
+      return invalid('Can not drop the bitmap when both sides have a disk');
     if (slot === undefined || slot.bitmapIndex < 0) return undefined;
     freeSlot(device, slot);
     lookUpBitmapSlot(peerDevice);
@@ -76,8 +74,6 @@ function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Refus
   backing.markDirty();
   return undefined;
 }
-const BOTH_HAVE_DISKS = 'Can not drop the bitmap when both sides have a disk';
-const invalid = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
 
 export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemote, answer: Answer): void {
   const { resource, device } = peerDevice;

@@ -5,7 +5,7 @@ import { connectionNameRefusal, netOptionRefusals } from '../../control/contract
 import {
   type ChangeNetOptions,
   type ChangePath,
-  type Connect,
+  type ControlReply,
   type ForgetPeer,
   type NewPeer,
   type RemovePeer,
@@ -17,57 +17,59 @@ import { sendProtocol } from '../connection/agree';
 import { tuneStreams } from '../connection/tune-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
 import { isRunningSync, isVerify } from '../facts/derived';
-import { takeConnectOptions } from '../model/connect-options';
 import { markDirty } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
-import { forgetRefusalOnConnect } from '../model/refusals';
 import { MAX_NODES } from '../node-mask';
 import { givenNetOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
-import { afterDeferred, changeState } from '../state/transaction';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, OK, peerNodeIdRefusal, type Refusal, refuse, refuseWith } from './answer';
-import { goesWithoutBitmap } from './bitmap-option';
-import { allocateBitmapSlots } from './bitmap-slots';
+import { type Answer, invalid, OK, peerNodeIdRefusal, refuse, refuseWith } from './answer';
+import { goesWithoutBitmap } from './bitmap-slots';
 import { disconnect } from './disconnect';
 import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
 import { whenStored } from './stored-result';
 
-function checkName(resource: Resource, name: string): Refusal | undefined {
-  const invalid = connectionNameRefusal(name);
-  if (invalid !== undefined) return invalid;
-  if (resource.connections.some((other) => other.name === name))
-    return { code: ErrorCode.AlreadyExists, info: 'name already exists' };
-  return undefined;
+function checkName(resource: Resource, name: string): ControlReply | undefined {
+  const refused = connectionNameRefusal(name);
+  if (refused !== undefined) return refuseWith(refused);
+  const exists = resource.connections.some((other) => other.name === name);
+  return exists ? refuse(ErrorCode.AlreadyExists, 'name already exists') : undefined;
 }
 
 /** Combinations the kernel refuses, here and in net-options (9.7). */
-function checkNetOptions(host: HostState, options: NetOptions, connection?: Connection): Refusal | undefined {
+function checkNetOptions(
+  host: HostState,
+  options: NetOptions,
+  connection?: Connection,
+): ControlReply | undefined {
   if (connection !== undefined && !options.allowTwoPrimaries && connection.options.allowTwoPrimaries) {
     const both = connection.resource.now.role === Role.Primary && connection.now.peerRole === Role.Primary;
-    if (both) return { code: ErrorCode.NeedAllowTwoPrimaries };
+    if (both) return refuse(ErrorCode.NeedAllowTwoPrimaries);
   }
   const { digests } = host.ports;
   const [refused] = netOptionRefusals(givenNetOptions(options), {
     hasHash: (algorithm) => digests.hash(algorithm) !== undefined,
     hasHmac: (algorithm) => digests.hmac(algorithm, new Uint8Array(1)) !== undefined,
   });
-  return refused ?? checkEncryption(host, options, connection);
+  return refused ? refuseWith(refused) : checkEncryption(host, options, connection);
 }
-function checkEncryption(host: HostState, options: NetOptions, connection?: Connection): Refusal | undefined {
-  const refused = (info: string): Refusal => ({ code: ErrorCode.InvalidRequest, info });
+function checkEncryption(
+  host: HostState,
+  options: NetOptions,
+  connection?: Connection,
+): ControlReply | undefined {
   const isConnected = connection !== undefined && connection.now.cstate >= ConnectionState.Connecting;
   if (isConnected && options.tls !== connection.options.tls)
-    return refused('tls cannot be changed while connected: disconnect first');
+    return invalid('tls cannot be changed while connected: disconnect first');
   if (!options.tls) return undefined;
   const { network } = host.ports;
-  if (network.encrypt === undefined) return refused('tls is not possible here');
+  if (network.encrypt === undefined) return invalid('tls is not possible here');
   const reason = network.whyNotEncrypted?.({
     authorities: options.tlsKeyring,
     certificate: options.tlsCertificate,
     privateKey: options.tlsPrivkey,
   });
-  return reason === undefined ? undefined : refused(reason);
+  return reason === undefined ? undefined : invalid(reason);
 }
 
 export function newPeer(resource: Resource, request: NewPeer, answer: Answer): void {
@@ -75,20 +77,15 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
   const { peerNodeId } = request;
   const wrongId = peerNodeIdRefusal(resource, peerNodeId);
   if (wrongId !== undefined) return answer(wrongId);
-  if (resource.connectionTo(peerNodeId)) {
-    const text = `Connection for peer node id ${peerNodeId} already exists`;
-    return answer(refuse(ErrorCode.InvalidRequest, text));
-  }
-  if (peerWith84(resource) !== undefined)
-    return answer(refuse(ErrorCode.InvalidRequest, limitText(SECOND_PEER)));
-  if (resource.devices.some(goesWithoutBitmap)) {
-    const text = 'Cannot add a peer while having a disk without an allocated bitmap';
-    return answer(refuse(ErrorCode.InvalidRequest, text));
-  }
+  if (resource.connectionTo(peerNodeId))
+    return answer(invalid(`Connection for peer node id ${peerNodeId} already exists`));
+  if (peerWith84(resource) !== undefined) return answer(invalid(limitText(SECOND_PEER)));
+  if (resource.devices.some(goesWithoutBitmap))
+    return answer(invalid('Cannot add a peer while having a disk without an allocated bitmap'));
   const name = request.options._name ?? '';
   const options = netOptions(request.options);
   const wrong = checkName(resource, name) ?? checkNetOptions(host, options);
-  if (wrong !== undefined) return answer(refuseWith(wrong));
+  if (wrong !== undefined) return answer(wrong);
   createConnection(resource, peerNodeId, name, options);
   answer(OK);
 }
@@ -103,7 +100,7 @@ export function changeNetOptions(connection: Connection, request: ChangeNetOptio
   };
   const options = netOptions(given, base);
   const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
-  if (wrong !== undefined) return answer(refuseWith(wrong));
+  if (wrong !== undefined) return answer(wrong);
   connection.options = options;
   tuneStreams(connection);
   if (connection.now.cstate >= ConnectionState.Connected) {
@@ -112,16 +109,16 @@ export function changeNetOptions(connection: Connection, request: ChangeNetOptio
   }
   answer(OK);
 }
-function checkRunning(connection: Connection, options: NetOptions): Refusal | undefined {
+function checkRunning(connection: Connection, options: NetOptions): ControlReply | undefined {
   const isFixed = connection.now.cstate === ConnectionState.Connected && !connection.capabilities.asksForAcks;
   const agreed = ['protocol', 'allowTwoPrimaries', 'dataIntegrityAlg'] as const;
   if (isFixed && agreed.some((name) => options[name] !== connection.options[name]))
-    return { code: ErrorCode.NeedProtocol100 };
+    return refuse(ErrorCode.NeedProtocol100);
   const repls = connection.peerDevices.map((peerDevice) => peerDevice.now.repl);
   if (repls.some(isRunningSync) && options.csumsAlg !== connection.options.csumsAlg)
-    return { code: ErrorCode.CsumsResyncRunning };
+    return refuse(ErrorCode.CsumsResyncRunning);
   if (repls.some(isVerify) && options.verifyAlg !== connection.options.verifyAlg)
-    return { code: ErrorCode.VerifyRunning };
+    return refuse(ErrorCode.VerifyRunning);
   return undefined;
 }
 
@@ -147,62 +144,33 @@ const plainAddress = (address: SocketAddress): SocketAddress => {
 };
 
 export function changePath(connection: Connection, request: ChangePath, answer: Answer): void {
-  const { host } = connection.resource;
   const [local, remote] = [plainAddress(request.local), plainAddress(request.remote)];
   const existing = connection.paths.find((path) => same(path.local, local) && same(path.remote, remote));
   if (request.command === 'del-path') {
-    if (existing === undefined) return answer(refuse(ErrorCode.InvalidRequest, 'no such path'));
+    if (existing === undefined) return answer(invalid('no such path'));
     if (connection.paths.length === 1 && connection.now.cstate >= ConnectionState.Connecting) {
-      return answer(refuse(ErrorCode.InvalidRequest, 'Can not delete last path, use disconnect first!'));
+      return answer(invalid('Can not delete last path, use disconnect first!'));
     }
     destroyPath(connection, existing);
-    connection.link.balanced?.followPaths();
-    return answer(OK);
+  } else {
+    const wrong = checkPath(connection, local, remote);
+    if (wrong !== undefined) return answer(wrong);
+    createPath(connection, { local, remote, established: false });
   }
-  const wrong = checkPath(host, connection, local, remote);
-  if (wrong !== undefined) return answer(refuseWith(wrong));
-  createPath(connection, { local, remote, established: false });
   connection.link.balanced?.followPaths();
   answer(OK);
 }
-function checkPath(
-  host: HostState,
-  own: Connection,
-  local: SocketAddress,
-  remote: SocketAddress,
-): Refusal | undefined {
-  for (const { resource, paths } of host.endpoints.users(local, remote))
+function checkPath(own: Connection, local: SocketAddress, remote: SocketAddress): ControlReply | undefined {
+  for (const { resource, paths } of own.resource.host.endpoints.users(local, remote))
     for (const path of paths) {
       const sameLocal = same(path.local, local);
       const sameRemote = same(path.remote, remote);
-      if (sameLocal && sameRemote) return { code: ErrorCode.LocalAndPeerAddress };
+      if (sameLocal && sameRemote) return refuse(ErrorCode.LocalAndPeerAddress);
       if (resource === own.resource) continue;
-      if (sameLocal) return { code: ErrorCode.LocalAddress };
-      if (sameRemote) return { code: ErrorCode.PeerAddress };
+      if (sameLocal) return refuse(ErrorCode.LocalAddress);
+      if (sameRemote) return refuse(ErrorCode.PeerAddress);
     }
   return undefined;
-}
-
-export function connect(connection: Connection, request: Connect, answer: Answer): void {
-  const { resource } = connection;
-  if (connection.now.cstate !== ConnectionState.StandAlone) return answer(refuse(ErrorCode.NetConfigured));
-  if (connection.paths.length === 0) {
-    return answer(refuse(ErrorCode.InvalidRequest, 'connection endpoint(s) missing'));
-  }
-  if (request.discardMyData && resource.now.role === Role.Primary) {
-    return answer(refuse(ErrorCode.DiscardImpossible));
-  }
-  for (const peerDevice of connection.peerDevices) {
-    // Peers that were added after the attach have no slot yet.
-    const failure = allocateBitmapSlots(peerDevice.device, peerDevice);
-    if (failure !== undefined) return answer(refuseWith(failure));
-  }
-  forgetRefusalOnConnect(connection);
-  takeConnectOptions(connection, request);
-  const code = changeState(resource, { tag: 'connect', verbose: true }, () => {
-    connection.next.cstate = ConnectionState.Unconnected;
-  });
-  afterDeferred(resource, () => answer(isSuccess(code) ? OK : refuse(code)));
 }
 
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {

@@ -18,7 +18,7 @@ import { MAX_NODES } from '../node-mask';
 import { configuredOptions, resourceOptions } from '../options';
 import { noteWhyPrimary, setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
-import { type Answer, OK, refuse } from './answer';
+import { type Answer, invalid, OK, refuse } from './answer';
 import { detach } from './detach';
 import { disconnect } from './disconnect';
 import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
@@ -27,10 +27,7 @@ export function newResource(host: HostState, request: NewResource, answer: Answe
   const { resource: name, nodeId } = request;
   const refused = resourceNameRefusal(name);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
-  if (nodeId === null || nodeId < 0 || nodeId >= MAX_NODES) {
-    answer(refuse(ErrorCode.InvalidRequest, 'node id out of range'));
-    return;
-  }
+  if (nodeId === null || nodeId < 0 || nodeId >= MAX_NODES) return answer(invalid('node id out of range'));
   // Creating a resource that exists succeeds, and callers rely on that (drbdsetup.md 12).
   if (!host.resources.has(name)) createResource(host, name, nodeId, resourceOptions(request.options));
   answer(OK);
@@ -51,7 +48,7 @@ export function changeResourceOptions(
   const base = request.setDefaults ? undefined : configuredOptions(resource.options);
   const options = resourceOptions(request.options, base);
   const limit = peerWith84(resource) && quorumLimit(options);
-  if (limit !== undefined) return answer(refuse(ErrorCode.InvalidRequest, limitText(limit)));
+  if (limit !== undefined) return answer(invalid(limitText(limit)));
   resource.options = options;
   changeState(resource, { tag: 'resource-options', hard: true, forceRecalc: true }, () => undefined);
   answer(OK);
@@ -118,15 +115,13 @@ function detachAll(resource: Resource, index: number, answer: Answer): void {
   if (device === undefined) return finishDown(resource, answer);
   if (device.now.disk === DiskState.Diskless) return detachAll(resource, index + 1, answer);
   detach(device, { force: false, diskless: false, tag: 'down' }, (code, infoTexts) => {
-    if (isSuccess(code) || code === StateCode.IsDiskless) return detachAll(resource, index + 1, answer);
+    if (isSuccess(code)) return detachAll(resource, index + 1, answer);
     giveUpDown(resource, code, [...infoTexts, 'failed to detach'], answer);
   });
 }
 function finishDown(resource: Resource, answer: Answer): void {
   afterDeferred(resource, () => {
-    for (const device of [...resource.devices]) {
-      destroyDevice(device);
-    }
+    for (const device of [...resource.devices]) destroyDevice(device);
     destroyResource(resource);
     answer(OK);
   });

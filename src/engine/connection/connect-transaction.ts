@@ -48,7 +48,6 @@ function attemptConnect(connection: Connection): void {
       options: { tag: 'connected', verbose: false },
       volume: NO_VOLUME,
       target: connection,
-      dontRetry: true,
       edit: (phase, outcome) => {
         if (!stillConnecting()) return;
         editConnect(connection, Role.Unknown, phase, outcome);

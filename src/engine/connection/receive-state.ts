@@ -15,6 +15,7 @@ import { catchUpFromBehind } from '../data/congestion/behind';
 import { finishResyncAsSource } from '../data/resync/resync-end';
 import { verifyTargetOf } from '../data/verify/verify-run';
 import { withholdsVote } from '../facts/vote';
+import { takeStaged } from '../twopc/remote-edit';
 import { noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed } from '../facts/data-trust';
 import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
@@ -261,7 +262,7 @@ function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting
 function stage(peerDevice: PeerDevice, staged: Staged): HandlerResult {
   const { resource } = peerDevice;
   noteHandshakeResult(peerDevice, staged);
-  resource.twopc.local?.onHandshakeProgress();
+  resource.twopc.local?.evaluate();
   if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);
   return 'ok';
 }
@@ -272,12 +273,9 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   const forceRecalc = peerDevice.session.peerAttaching !== attaching;
   peerDevice.session.peerAttaching = attaching;
   const edit = (): void => {
-    peerDevice.next.repl = staged.repl;
-    peerDevice.next.pdsk = staged.pdsk;
-    peerDevice.next.resyncSuspPeer = staged.resyncSuspPeer;
-    if (!isSyncTarget(staged.repl) || announced.role !== Role.Unknown) {
+    takeStaged(peerDevice.next, staged);
+    if (!isSyncTarget(staged.repl) || announced.role !== Role.Unknown)
       connection.next.peerRole = announced.role;
-    }
   };
   const isBehind = staged.pdsk === DiskState.Outdated || staged.pdsk === DiskState.Inconsistent;
   if (isBehind && peerDevice.now.pdsk === DiskState.UpToDate) resource.host.settings.onPeerAway?.(connection);

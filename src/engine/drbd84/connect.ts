@@ -18,6 +18,7 @@ import { notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { beginHandshake } from '../twopc/exchange';
+import { takeStaged } from '../twopc/remote-edit';
 import { isChangingUuid } from '../twopc/resource-view';
 import { setCurrentUuid } from '../uuid/stored-uuids';
 import { createUuidForDisklessPrimary } from './diskless-primary';
@@ -75,11 +76,9 @@ export function commitConnect(connection: Connection): HandlerResult {
 }
 
 /** Within a transaction. */
-export function applyVolume(peerDevice: PeerDevice, { repl, pdsk, resyncSuspPeer }: StagedPeerState): void {
-  const { next, device } = peerDevice;
-  next.repl = repl;
-  next.pdsk = pdsk;
-  next.resyncSuspPeer = resyncSuspPeer;
+export function applyVolume({ next, device }: PeerDevice, staged: StagedPeerState): void {
+  const { repl, pdsk } = staged;
+  takeStaged(next, staged);
   // No third disk could be newer, and the peer treats ours as UpToDate from now on.
   const isDoubted = device.next.disk === DiskState.Outdated || device.next.disk === DiskState.Consistent;
   const isTarget = isOrBecomesSyncTarget(repl) || repl === ReplicationState.WFSyncUUID;

@@ -34,6 +34,12 @@ export type Votes = Map<Connection, Vote>;
 export const voteIn = ({ type }: Reply): Vote =>
   type === 'P_TWOPC_YES' ? 'yes' : type === 'P_TWOPC_NO' ? 'no' : 'retry';
 export const anyVote = (votes: Votes, wanted: Vote): boolean => [...votes.values()].includes(wanted);
+/** Adds a yes vote. In a resize `weakNodes` carries the largest possible size, so the smaller one counts. */
+export function mergePrimaries(outcome: ClusterOutcome, reply: Reply, isResize: boolean): void {
+  outcome.primaryNodes |= reply.primaryNodes;
+  if (!isResize) outcome.weakNodes |= reply.weakNodes;
+  else if (reply.weakNodes < outcome.weakNodes) outcome.weakNodes = reply.weakNodes;
+}
 
 /** Per resource: the two-phase commit in progress, and the voluntary changes that wait their turn. */
 export class ResourceTwopc {
@@ -114,8 +120,6 @@ export interface ClusterChange {
   readonly whyNoQuorum?: (outcome: ClusterOutcome) => string | undefined;
   /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
   readonly bitmapClusterWide?: boolean;
-  /** Timeouts and collisions are the caller's to retry. */
-  readonly dontRetry?: boolean;
 }
 
 export type ChangeDone = (code: number, infoTexts: readonly string[]) => void;
@@ -203,6 +207,6 @@ export interface LocalTransaction {
   begin(): void;
   onReply(connection: Connection, reply: Reply): void;
   onConnectionLost(connection: Connection): void;
-  onHandshakeProgress(): void;
+  evaluate(): void;
   yieldTo(): void;
 }

@@ -54,3 +54,20 @@ export function whenStateOrAfter(
   const timer = resource.host.ports.scheduler.after(milliseconds, { onTimer: end });
   const waiter = whenStateChanges(resource, () => holds() && end());
 }
+
+/** Calls `then` once: when the remote transaction has ended, or after `patience` milliseconds. */
+export function whenRemoteEnds(
+  { twopc, host }: Resource,
+  patience: number,
+  then: (hasEnded: boolean) => void,
+): void {
+  let waits = true;
+  const end = (hasEnded: boolean): void => {
+    if (!waits) return;
+    waits = false;
+    timer.cancel();
+    then(hasEnded);
+  };
+  const timer = host.ports.scheduler.after(patience, { onTimer: () => end(false) });
+  twopc.remoteEndWaiters.push(() => end(true));
+}

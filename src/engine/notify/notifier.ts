@@ -39,9 +39,10 @@ type Action = 'create' | 'change';
 /** An event without its `continues` flag; `emit` sets it for all but the last of a group. */
 type Draft<T = ControlEvent> = T extends ControlEvent ? Omit<T, 'continues'> : never;
 
-const link = (connection: Connection): { peerNodeId: number; connectionName: string } => ({
-  peerNodeId: connection.peerNodeId,
-  connectionName: connection.name,
+const link = ({ resource, peerNodeId, name }: Connection) => ({
+  resource: resource.name,
+  peerNodeId,
+  connectionName: name,
 });
 
 export class Notifier implements Notices {
@@ -88,9 +89,8 @@ export class Notifier implements Notices {
     this.emit([connectionEvent(connection, 'create'), ...peers]);
   }
   connectionDestroyed(connection: Connection): void {
-    const resource = connection.resource.name;
     const peers = connection.peerDevices.map(peerDeviceGone);
-    this.emit([...peers, { kind: 'connection', resource, ...link(connection), action: 'destroy' }]);
+    this.emit([...peers, { kind: 'connection', ...link(connection), action: 'destroy' }]);
   }
 
   pathCreated(connection: Connection, path: Path): void {
@@ -101,13 +101,11 @@ export class Notifier implements Notices {
   }
   pathDestroyed(connection: Connection, path: Path): void {
     const { local, remote } = path;
-    const resource = connection.resource.name;
-    this.emit([{ kind: 'path', resource, ...link(connection), local, remote, action: 'destroy' }]);
+    this.emit([{ kind: 'path', ...link(connection), local, remote, action: 'destroy' }]);
   }
   private path(connection: Connection, path: Path, action: Action): void {
     const { local, remote, established } = path;
-    const resource = connection.resource.name;
-    this.emit([{ kind: 'path', resource, ...link(connection), local, remote, action, established }]);
+    this.emit([{ kind: 'path', ...link(connection), local, remote, action, established }]);
   }
 
   peerDeviceChanged(peerDevice: PeerDevice): void {
@@ -184,7 +182,6 @@ const deviceEvent = (device: Device, action: Action, state?: DeviceState): Draft
 });
 const connectionEvent = (connection: Connection, action: Action, state?: LinkState): Draft => ({
   kind: 'connection',
-  resource: connection.resource.name,
   ...link(connection),
   action,
   info: connectionInfo(connection, state),
@@ -197,7 +194,6 @@ const peerDeviceEvent = (
   device?: DeviceState,
 ): Draft => ({
   kind: 'peer-device',
-  resource: peerDevice.resource.name,
   ...link(peerDevice.connection),
   volume: peerDevice.device.vnr,
   action,
@@ -206,7 +202,6 @@ const peerDeviceEvent = (
 });
 const peerDeviceGone = (peerDevice: PeerDevice): Draft => ({
   kind: 'peer-device',
-  resource: peerDevice.resource.name,
   ...link(peerDevice.connection),
   volume: peerDevice.device.vnr,
   action: 'destroy',

@@ -145,13 +145,8 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
   // We have withdrawn an unused UUID (uuid/unused-uuids.ts), which would keep the peer's disk from becoming UpToDate.
   const { announced, device } = peer.peerDevice;
   const isDemoted = change.old.role === Role.Primary && change.new.role === Role.Secondary;
-  if (
-    isDemoted &&
-    !hasAccessibleData(node, 'new') &&
-    !sameUuid(announced.currentUuid, device.exposedUuid) &&
-    device.backing === undefined
-  )
-    return true;
+  const hasNoData = device.backing === undefined && !hasAccessibleData(node, 'new');
+  if (isDemoted && hasNoData && !sameUuid(announced.currentUuid, device.exposedUuid)) return true;
   return isStable(change, node, 'old') !== isStable(change, node, 'new');
 }
 
@@ -170,16 +165,10 @@ function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceCha
     peer.old.resyncSuspMaxParallel !== peer.new.resyncSuspMaxParallel;
   if (pauseChanged && to >= Established) return true;
   const promotes = change.old.role === Role.Secondary && change.new.role === Role.Primary;
-  if (
-    node.old.disk !== node.new.disk &&
-    from >= Established &&
-    to >= Established &&
-    node.new.disk >= DiskState.Inconsistent &&
-    !promotes
-  ) {
-    return true;
-  }
-  return node.old.haveQuorum !== node.new.haveQuorum && node.new.disk >= DiskState.Inconsistent;
+  const diskChanged = node.old.disk !== node.new.disk && to >= Established && !promotes;
+  return (
+    node.new.disk >= DiskState.Inconsistent && (diskChanged || node.old.haveQuorum !== node.new.haveQuorum)
+  );
 }
 
 const anyPause = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
@@ -211,21 +200,17 @@ function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
   if (from === ReplicationState.VerifyS && to === Established) sendStateToAll(node);
 }
 
-export function sendStateToAll(node: DeviceChange): void {
-  for (const { peerDevice } of node.peers) {
-    if (peerDevice.connection.now.cstate === ConnectionState.Connected) {
-      sendState(peerDevice);
-    }
-  }
+export function sendStateToAll({ peers }: DeviceChange): void {
+  for (const { peerDevice } of peers)
+    if (peerDevice.connection.now.cstate === ConnectionState.Connected) sendState(peerDevice);
 }
 
 /** Step 4m. */
 function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
-  const wasStable = isStable(change, node, 'old');
   if (!isStable(change, node, 'new')) return false;
   const wasTarget = node.peers.some((other) => isSyncTarget(other.old.repl));
   const isTarget = node.peers.some((other) => isSyncTarget(other.new.repl));
-  if (wasStable && !(wasTarget && !isTarget)) return false;
+  if (isStable(change, node, 'old') && !(wasTarget && !isTarget)) return false;
   return (
     (!isSyncTarget(peer.old.repl) || wasPassedBy(peer)) &&
     peer.link.old.peerRole !== Role.Primary &&

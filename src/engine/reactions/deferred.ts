@@ -28,7 +28,9 @@ export function runDeferred(change: StateChange): void {
   }
   for (const node of change.devices) deferDevice(change, node);
   for (const node of change.devices) outdateBehindDisklessPeer(node);
-  deferRoles(change);
+  if (change.old.role === Role.Primary && change.new.role === Role.Secondary)
+    for (const { connection } of change.links)
+      if (connection.now.cstate === ConnectionState.Connected) sendRole(connection);
   followFlushes(change);
   for (const link of change.links) deferLink(change, link);
   if (change.new.suspUuid && !change.old.suspUuid)
@@ -69,14 +71,6 @@ function skipsInitialSync(node: DeviceChange, peer: PeerDeviceChange): boolean {
     node.new.disk === UpToDate &&
     peer.new.pdsk === UpToDate
   );
-}
-
-/** Step 6, first line. */
-function deferRoles(change: StateChange): void {
-  if (change.old.role !== Role.Primary || change.new.role !== Role.Secondary) return;
-  for (const { connection } of change.links) {
-    if (connection.now.cstate === ConnectionState.Connected) sendRole(connection);
-  }
 }
 
 /** Step 6. */

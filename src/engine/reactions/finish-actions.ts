@@ -4,7 +4,7 @@ import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { noteUnstableSource } from '../data/resync/source-stability';
 import { giveUpConfirmation } from '../data/writes/complete-write';
 import { hasReconcileHold } from '../facts/data-trust';
-import { failsRequests, isSyncTarget } from '../facts/derived';
+import { failsRequests, isSyncTarget, shouldReplicate } from '../facts/derived';
 import { dropBitmapSlots } from '../model/device-disk';
 import { hex16, logLine } from '../model/object-log';
 import { type PeerDeviceState } from '../model/objects';
@@ -18,20 +18,19 @@ import { noteLastWrites } from '../uuid/last-writes';
 import { noteNodeData } from '../uuid/note-node-data';
 import { forgetUnusedOnDisk, takeBackUnstored, takeBackOnDemotion } from '../uuid/unused-uuids';
 import { finishLink, noteOutdatedFromAfar } from './finish-link';
-import { type FinishNotes, finishPeerDevice, finishReplication } from './finish-peer';
+import { finishPeerDevice, finishReplication } from './finish-peer';
 import { updateMetadataFlags } from './metadata-flags';
 
 export function finishChange(change: StateChange): void {
   const { resource } = change;
-  const found: FinishNotes = { newEpoch: false, reconcileSettled: false };
-  for (const node of change.devices) for (const peer of node.peers) finishReplication(peer, found);
-  if (found.newEpoch) startNewEpoch(resource);
-  if (change.old.role === Role.Primary && change.new.role === Role.Secondary) {
-    flushPeerAck(resource);
-  }
+  const peers = change.devices.flatMap((node) => node.peers);
+  peers.forEach(finishReplication);
+  if (peers.some((peer) => shouldReplicate(peer.old) !== shouldReplicate(peer.new))) startNewEpoch(resource);
+  if (change.old.role === Role.Primary && change.new.role === Role.Secondary) flushPeerAck(resource);
+  let hasReconciled = false;
   for (const node of change.devices) {
     finishDevice(node);
-    for (const peer of node.peers) finishPeerDevice(node, peer, found);
+    for (const peer of node.peers) if (finishPeerDevice(node, peer)) hasReconciled = true;
     finishRolesAndDisks(change, node);
   }
   for (const node of change.devices) noteNodeData(change, node);
@@ -44,13 +43,12 @@ export function finishChange(change: StateChange): void {
   for (const link of change.links) finishLink(change, link);
   noteUnstableResyncs(change);
   releaseRequests(change);
-  if (found.reconcileSettled) settleReconciliation(change);
+  if (hasReconciled) settleReconciliation(change);
 }
 
 /** Step 5. */
 function finishDevice(node: DeviceChange): void {
   const { device } = node;
-
   reviewRestoredQuorum(node);
   if (node.old.disk !== DiskState.Diskless && node.new.disk === DiskState.Diskless) dropBitmapSlots(device);
   const attached = node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
@@ -115,11 +113,8 @@ function noteUnstableResyncs(change: StateChange): void {
 /** Step 12. */
 function releaseRequests(change: StateChange): void {
   const { resource } = change;
-
   if (change.new.failIo && !change.old.failIo) logLine(resource, 'info', 'Failing IOs');
-  const beginsToFail = (node: DeviceChange): boolean =>
-    failsRequests(change, node, 'new') && node.device.admission !== 'fails';
-  if (change.devices.some(beginsToFail))
+  if (change.devices.some((node) => failsRequests(change, node, 'new') && node.device.admission !== 'fails'))
     resource.host.ports.scheduler.soon({ run: () => giveUpConfirmation(resource) });
 }
 

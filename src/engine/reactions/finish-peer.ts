@@ -25,20 +25,10 @@ import { expectAnswerTo, reviewExposedByPeer } from '../state/peer-reports';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
 
-export interface FinishNotes {
-  /** Who replicates to whom changed: a new epoch starts. */
-  newEpoch: boolean;
-  /** A reconciliation ended (engine.md 5.13). */
-  reconcileSettled: boolean;
-}
-
 /** Step 2. */
-export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): void {
+export function finishReplication(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
-  const before = shouldReplicate(peer.old);
-  const after = shouldReplicate(peer.new);
-  if (!before && after) announceDagtag(peerDevice.connection);
-  if (before !== after) notes.newEpoch = true;
+  if (!shouldReplicate(peer.old) && shouldReplicate(peer.new)) announceDagtag(peerDevice.connection);
   const from = peer.old.repl;
   const to = peer.new.repl;
   if (from === to) return;
@@ -50,13 +40,12 @@ export function finishReplication(peer: PeerDeviceChange, notes: FinishNotes): v
     noteResyncDecided(peerDevice, peer.new.pdsk);
 }
 
-/** Step 6, without meta-data flags and new current UUIDs. */
-export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, notes: FinishNotes): void {
+/** Step 6, without meta-data flags and new current UUIDs. True if a reconciliation has ended (engine.md 5.13). */
+export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange): boolean {
   const { peerDevice } = peer;
-
   finishRunning(node, peer);
   noteFailedDisk(node, peer);
-  if (endReconciliation(peer)) notes.reconcileSettled = true;
+  const hasReconciled = endReconciliation(peer);
   if (isForcedBesideUs(node, peer)) compareAtNextState(peerDevice);
   if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off) {
     resumeActivityLog(node.device);
@@ -64,6 +53,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange, not
   notePeerData(node, peer);
   reviewExposedByPeer(peer);
   reviewPostponedResyncs(node, peer);
+  return hasReconciled;
 }
 
 /** `primary --force` on the peer, with no UpToDate disk: it creates a new current UUID and compares UUIDs, and so must we. */

@@ -19,10 +19,10 @@ const [LOOK, HANGS] = [50, 1_000];
 /** The peers that each resource waits for. */
 const awaited = new WeakMap<Resource, Set<Connection>>();
 
-const canServe = ({ devices }: Resource): boolean =>
+export const canServe = ({ devices }: Resource): boolean =>
   devices.every(({ now, hasData }) => now.haveQuorum && hasData);
 
-const isBack = ({ now, peerDevices }: Connection): boolean =>
+export const isBack = ({ now, peerDevices }: Connection): boolean =>
   now.cstate === ConnectionState.Connected &&
   peerDevices.every((peer) => peer.now.repl !== ReplicationState.Off);
 

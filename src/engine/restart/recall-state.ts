@@ -15,20 +15,16 @@ import { countAsVoter } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVote } from '../twopc/keep-votes';
-import { isInUse, type ResourceRecord, volumeOf } from './resource-record';
 import { noteMayLackWrites } from '../uuid/last-writes';
+import { isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
 
 /** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
-function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): void {
-  for (const { peerNodeId, peerDevices } of snapshot.connections) {
-    const connection = resource.connectionTo(peerNodeId);
-    if (connection === undefined || connection.options.fencing === 'dont-care') continue;
-    for (const { volume, info } of peerDevices) {
-      const next = connection.peerDevice(volume)?.next;
-      if (next?.pdsk === DiskState.DUnknown && info.disk !== DiskState.DUnknown)
-        next.pdsk = DiskState.Outdated;
-    }
-  }
+function recallOutdatedPeers({ connections }: Resource, record: ResourceRecord): void {
+  const { DUnknown, Outdated } = DiskState;
+  for (const { peerDevices } of connections.filter(({ options }) => options.fencing !== 'dont-care'))
+    for (const peer of peerDevices)
+      if (peer.next.pdsk === DUnknown && (peerDiskOf(record, peer) ?? DUnknown) !== DUnknown)
+        peer.next.pdsk = Outdated;
 }
 
 /**
@@ -37,19 +33,14 @@ function recallOutdatedPeers(resource: Resource, { snapshot }: ResourceRecord): 
  */
 function recallCopies(resource: Resource, record: ResourceRecord): void {
   if (!resource.requiresCopies) return;
-  for (const { peerNodeId, peerDevices } of record.snapshot.connections)
-    for (const { volume, info } of peerDevices) {
-      const peer = resource.volume(volume)?.peerDeviceOf(peerNodeId);
-      if (peer !== undefined && info.disk === DiskState.UpToDate) countAsVoter(peer);
-    }
+  for (const peer of resource.connections.flatMap(({ peerDevices }) => peerDevices))
+    if (peerDiskOf(record, peer) === DiskState.UpToDate) countAsVoter(peer);
   refreshDerivedState(resource, 'reload');
 }
 
-function recallExposedUuids(devices: readonly Device[], record: ResourceRecord): void {
-  for (const device of devices) {
-    const uuid = volumeOf(record, device.minor)?.exposedUuid;
-    if (uuid !== undefined) recallExposedUuid(device, fromHex64(uuid));
-  }
+function recallUuidOf(device: Device, record: ResourceRecord): void {
+  const uuid = volumeOf(record, device.minor)?.exposedUuid;
+  if (uuid !== undefined) recallExposedUuid(device, fromHex64(uuid));
 }
 
 /**
@@ -62,11 +53,8 @@ export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): 
   if (primaries.every(({ options }) => options.protocol === 'C'))
     for (const device of resource.devices)
       if (volumeOf(record, device.minor)?.hasAllWrites) noteMayLackWrites(device, false);
-  if (primaries.length > 0)
-    recallExposedUuids(
-      resource.devices.filter(({ options }) => options.intentionalDiskless),
-      record,
-    );
+  if (primaries.length === 0) return;
+  for (const device of resource.devices) if (device.options.intentionalDiskless) recallUuidOf(device, record);
 }
 
 /** The application has yet to learn that completed writes may be lost. */
@@ -104,10 +92,7 @@ export function recallSharedUuids({ devices }: Resource, record: ResourceRecord)
  * peers, and needs no quorum for the role. If diskless, it exposes the UUID that makes their disks UpToDate again.
  */
 export function recallRole(resource: Resource, record: ResourceRecord, done: () => void): void {
-  recallExposedUuids(
-    resource.devices.filter(({ backing }) => backing === undefined),
-    record,
-  );
+  for (const device of resource.devices) if (device.backing === undefined) recallUuidOf(device, record);
   recallCopies(resource, record);
   changeState(resource, { tag: 'reload', verbose: true, isIoHeld: true }, () => {
     // A resource that is still Primary has had its reload refused, perhaps because a peer was lost before it was Outdated.

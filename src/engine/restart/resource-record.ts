@@ -7,7 +7,7 @@ import { type BackingDevice } from '../disk/backing-device';
 import { servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { wasRestarted } from '../facts/unflushed-writes';
-import { type Connection, type Device, type Resource } from '../model/objects';
+import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { hasNode } from '../node-mask';
 import { resourceSnapshot } from '../notify/snapshot';
 
@@ -85,6 +85,14 @@ export const recordOf = (resource: Resource): ResourceRecord => ({
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>
   volumes?.find((volume) => volume.minor === minor);
+
+export const peerDiskOf = (
+  { snapshot }: ResourceRecord,
+  { peerNodeId, device }: PeerDevice,
+): DiskState | undefined =>
+  snapshot.connections
+    .find((connection) => connection.peerNodeId === peerNodeId)
+    ?.peerDevices.find(({ volume }) => volume === device.vnr)?.info.disk;
 
 export const hadUpToDatePeer = ({ snapshot }: ResourceRecord, volume: number): boolean =>
   snapshot.connections.some(({ peerDevices }) =>

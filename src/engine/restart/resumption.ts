@@ -3,9 +3,10 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { isConnected } from '../facts/derived';
 import { type Host } from '../host';
-import { type Connection, type Device, type Resource } from '../model/objects';
+import { type Connection, type Resource } from '../model/objects';
 import { type TimerHandle } from '../ports';
 import { noteWhyPrimary } from '../roles/set-role';
+import { canServe } from './await-peer';
 import {
   recallDroppedWrites,
   recallPrimaryPeers,
@@ -39,8 +40,6 @@ type Stage =
     };
 type Waiting = Extract<Stage, { readonly peersUntil: number }>;
 
-const canServe = ({ now, hasData }: Device): boolean => now.haveQuorum && hasData;
-
 /**
  * The peer responds, but the cluster has not yet agreed to the connection: other resources are ahead in the queue, or a disk that hangs on
  * some node delays the connect until it is detached.
@@ -54,8 +53,7 @@ export class Resumption {
   private readonly data: SameData;
   private readonly unsubscribe: () => void;
   private stage: Stage = { kind: 'setting-up' };
-  /** Who has promoted the resource again. */
-  private promoter: 'nobody' | 'us' = 'nobody';
+  private hasPromoted = false;
   private timer: TimerHandle | undefined;
 
   /** From now on the resource is watched, whoever sets it up. */
@@ -108,7 +106,7 @@ export class Resumption {
     if (!this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
     if (this.after === 'crash' || !data.areDisksAttached) return done();
-    this.promoter = 'us';
+    this.hasPromoted = true;
     recallRole(resource, this.record, done);
   }
 
@@ -137,14 +135,11 @@ export class Resumption {
   /** Called when the users have reopened the devices or got errors. A resource promoted for its openers is demoted at their last close. */
   settleRole(hasFailed: boolean, done: () => void): void {
     const { resource, host, name } = this;
-    const staysPrimary = this.promoter !== 'us' || (!hasFailed && this.record.explicitPrimary);
+    const staysPrimary = !this.hasPromoted || (!hasFailed && this.record.explicitPrimary);
     if (resource === undefined || staysPrimary) return done();
+    const demote = requestStep(host, { command: 'secondary', resource: name, force: false });
     if (hasFailed || !resource.devices.some(({ openCount, writable }) => openCount > 0 && writable))
-      return runSteps(
-        host,
-        [requestStep(host, { command: 'secondary', resource: name, force: false })],
-        done,
-      );
+      return runSteps(host, [demote], done);
     noteWhyPrimary(resource, 'openers');
     done();
   }
@@ -191,11 +186,11 @@ export class Resumption {
     const isLate = now >= stage.deadline;
     if (isSafe && (isPrimary || !this.wasPrimary)) {
       const isWhole = missing.length === 0 && !this.awaitsResync(resource);
-      const isReady = resource.devices.every(canServe) && (isWhole || now >= stage.peersUntil);
+      const isReady = canServe(resource) && (isWhole || now >= stage.peersUntil);
       // Past the deadline the requests are released, and fail only as long as quorum is missing, as on any node.
       if (isReady || isLate) this.end(stage, undefined);
     } else if (isLate) this.end(stage, lateness(missing));
-    else if (isSafe && resource.devices.every(canServe)) {
+    else if (isSafe && canServe(resource)) {
       // A peer that was absent before the restart may have come up meanwhile, so it gets a moment to connect.
       const unheard = this.data.missingPeers(resource, ConnectionState.Unconnected);
       if (unheard.length === 0 || now >= stage.peersUntil) this.promote(stage);
@@ -220,7 +215,7 @@ export class Resumption {
     const { host, name } = this;
     this.stage = { ...stage, kind: 'promoting' };
     runSteps(host, [requestStep(host, { command: 'primary', resource: name, force: false })], ([refusal]) => {
-      if (refusal === undefined) this.promoter = 'us';
+      if (refusal === undefined) this.hasPromoted = true;
       this.stage = stage;
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });
@@ -234,11 +229,8 @@ export class Resumption {
     // Peers that are still missing may be about to connect, and may be needed by then.
     for (const { peerNodeId, info } of this.record.snapshot.connections) {
       const connection = this.resource?.connectionTo(peerNodeId);
-      if (
-        info.connection === ConnectionState.Connected &&
-        connection !== undefined &&
-        !isConnected(connection)
-      )
+      const isMissing = connection !== undefined && !isConnected(connection);
+      if (info.connection === ConnectionState.Connected && isMissing)
         this.host.settings.onPeerAway?.(connection);
     }
     done(failure);

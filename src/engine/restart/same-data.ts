@@ -3,18 +3,19 @@
  * from the attach on; the first doubt is final.
  */
 import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
 import { isDetached } from '../facts/data-trust';
-import { isOrBecomesSyncTarget } from '../facts/derived';
+import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { wasRestarted } from '../facts/unflushed-writes';
 import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
-import { hadUpToDatePeer, type ResourceRecord, volumeOf } from './resource-record';
 import { peerMayLackWrites } from '../facts/equal-uuids';
+import { isBack } from './await-peer';
+import { hadUpToDatePeer, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
 
 /** A Primary creates a new current UUID when it loses a peer: the disk may have it and the record not, or the other way round. */
 function isDiskOf(
@@ -122,19 +123,14 @@ export class SameData {
    * A peer that was still writing at the crash, or was resynced since, has out-of-sync bits of its own, and may become the sync source.
    * That is harmless: under protocol C it has every completed write, and with the same current UUID it has no others.
    */
-  private getsOwnWritesBack({ minor, vnr, peerDevices }: Device): boolean {
+  private getsOwnWritesBack({ minor, peerDevices }: Device): boolean {
     const sources = peerDevices.filter(({ now }) => isOrBecomesSyncTarget(now.repl));
-    const hasAll = ({ connection, peerNodeId, uuids, now }: PeerDevice): boolean => {
-      const before = this.before.snapshot.connections.find((one) => one.peerNodeId === peerNodeId);
-      const diskBefore = before?.peerDevices.find(({ volume }) => volume === vnr)?.info.disk;
-      return (
-        (diskBefore === DiskState.UpToDate || now.pdsk === DiskState.UpToDate) &&
-        connection.options.protocol === 'C' &&
-        uuids !== undefined &&
-        (uuids.flags & UUID_FLAG.MAY_LACK_WRITES) === 0n &&
-        sameUuid(uuids.currentUuid, this.attached.get(minor)?.uuid ?? 0n)
-      );
-    };
+    const hasAll = (peer: PeerDevice): boolean =>
+      (peerDiskOf(this.before, peer) === DiskState.UpToDate || peer.now.pdsk === DiskState.UpToDate) &&
+      peer.connection.options.protocol === 'C' &&
+      peer.uuids !== undefined &&
+      !peerSays(peer, UUID_FLAG.MAY_LACK_WRITES) &&
+      sameUuid(peer.uuids.currentUuid, this.attached.get(minor)?.uuid ?? 0n);
     return sources.length > 0 && sources.every(hasAll);
   }
   /** A node that writes without a diskless Primary creates a new current UUID first, and a Secondary exposes what its peers have. */
@@ -166,15 +162,9 @@ export class SameData {
 
   /** The peers that have not finished their handshake yet, among those whose connection state was `least` or better before. */
   missingPeers(resource: Resource | undefined, least: ConnectionState): readonly string[] {
-    const isBack = (node: number): boolean => {
-      const connection = resource?.connectionTo(node);
-      return (
-        connection?.now.cstate === ConnectionState.Connected &&
-        connection.peerDevices.every(({ now }) => now.repl !== ReplicationState.Off)
-      );
-    };
+    const back = (resource?.connections ?? []).filter(isBack).map(({ peerNodeId }) => peerNodeId);
     return this.before.snapshot.connections
-      .filter(({ info, peerNodeId }) => info.connection >= least && !isBack(peerNodeId))
+      .filter(({ info, peerNodeId }) => info.connection >= least && !back.includes(peerNodeId))
       .map(({ name, peerNodeId }) => name || `node ${peerNodeId}`);
   }
 }

@@ -191,12 +191,8 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   if (connection.capabilities.speaks84)
     return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
-    sendCurrentUuid(
-      peerDevice,
-      device.exposedUuid,
-      withKeptVote(peerDevice, weak ?? weakNodes(committedDevice(device), 'old')),
-    );
-    return;
+    const nodes = withKeptVote(peerDevice, weak ?? weakNodes(committedDevice(device), 'old'));
+    return sendCurrentUuid(peerDevice, device.exposedUuid, nodes);
   }
   const confirms =
     connection.now.peerRole === Role.Primary && peerDevice.now.repl >= ReplicationState.Established;
@@ -246,20 +242,15 @@ export const sendBehindUuids = ({ session }: PeerDevice, send: () => void): void
   void (session.behindUuids?.push(send) ?? send());
 
 export function sendCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weak: NodeMask): void {
-  if (!peerDevice.connection.capabilities.followsNewUuids) return;
-  peerDevice.connection.link.sendData({
-    type: 'P_CURRENT_UUID',
-    volume: peerDevice.device.vnr,
-    uuid,
-    weakNodes: weak,
-  });
+  const { connection, device } = peerDevice;
+  if (!connection.capabilities.followsNewUuids) return;
+  connection.link.sendData({ type: 'P_CURRENT_UUID', volume: device.vnr, uuid, weakNodes: weak });
   noteAnnounced(peerDevice, { currentUuid: uuid });
 }
 
 /** The state word of one volume as we see it (engine.md 1.2). */
 export function stateWord(peerDevice: PeerDevice): number {
-  const { device, connection, resource } = peerDevice;
-  const { now } = peerDevice;
+  const { device, connection, resource, now } = peerDevice;
   return packState({
     role: resource.now.role,
     peer: connection.now.peerRole,

@@ -27,11 +27,8 @@ export function controlActivity(connection: Connection): void {
 /** `done` when a ping that was sent after this call has been answered, or the connection is lost. */
 export function requestPing(connection: Connection, done: () => void): void {
   const { link } = connection;
-  if (!link.up || link.phase !== 'running') {
-    connection.resource.host.ports.scheduler.soon({ run: done });
-    return;
-  }
-  if (link.pingWaiters.push(done) === 1) sendPing(connection);
+  if (!link.up || link.phase !== 'running') connection.resource.host.ports.scheduler.soon({ run: done });
+  else if (link.pingWaiters.push(done) === 1) sendPing(connection);
 }
 
 /** A ping without a timeout of its own, for the read lease: reads must not cause a busy peer to be dropped. */
@@ -78,7 +75,6 @@ function transmit(connection: Connection): void {
 }
 function arm(connection: Connection): void {
   const { link } = connection;
-
   const wait = Math.max(0, link.controlDeadline - now(connection));
   const { scheduler } = connection.resource.host.ports;
   link.setTimer('ping', scheduler.after(wait, { onTimer: () => onDeadline(connection) }));
@@ -86,10 +82,7 @@ function arm(connection: Connection): void {
 function onDeadline(connection: Connection): void {
   const { link } = connection;
   if (link.phase !== 'running') return;
-  if (now(connection) < link.controlDeadline) {
-    arm(connection);
-    return;
-  }
+  if (now(connection) < link.controlDeadline) return arm(connection);
   if (link.pingWaiters.length === 0) return requestPing(connection, () => undefined);
   logLine(connection, 'error', 'PingAck did not arrive in time.');
   connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);

@@ -1,8 +1,18 @@
 /** A requested change as the coordinator sees it: how to edit the state, and what to send to the peers. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { changedField, type ChangeWord } from '../model/change-words';
+import { changedField, type ChangeWord, changeWord } from '../model/change-words';
 import { type Connection, type Device, type Resource } from '../model/objects';
 import { type ClusterChange } from '../model/twopc-state';
+
+/** An attach or a detach. */
+export const diskChange = (device: Device, disk: DiskState, tag: string): ClusterChange => ({
+  kind: 'change',
+  options: { tag, verbose: true },
+  volume: device.vnr,
+  target: undefined,
+  edit: () => void (device.next.disk = disk),
+  word: () => changeWord({ disk }),
+});
 
 /** Is this change, just edited into `next`, one that the cluster must agree to (engine.md 7.1)? */
 export function isClusterWide(resource: Resource, change: ClusterChange): boolean {

@@ -14,12 +14,13 @@ import {
   type ClusterChange,
   emptyOutcome,
   type LocalTransaction,
+  mergePrimaries,
   type Reply,
   type ResizePlan,
   voteIn,
   type Votes,
 } from '../model/twopc-state';
-import { whenState } from '../model/waiters';
+import { whenRemoteEnds, whenState } from '../model/waiters';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { type TimerHandle } from '../ports';
 import { requestPing } from '../send/keep-alive';
@@ -71,72 +72,44 @@ class Coordinator implements LocalTransaction {
     private readonly done: ChangeDone,
   ) {}
 
-  private get finished(): boolean {
-    return this.resource.twopc.local !== this;
-  }
-
   begin(): void {
-    if (this.finished) return;
-    const { twopc } = this.resource;
-    if (this.change.kind !== 'disconnect' && this.resource.connections.some(isComparing84))
-      return this.waitForHandshake();
-    if (this.change.resize !== undefined) {
-      // The disk may have failed while the request waited, and without any disk nothing would limit the size.
-      if (this.change.resize.device.now.disk < DiskState.Inconsistent) this.finish(ErrorCode.NoDisk);
-      else if (twopc.remote !== undefined) this.waitForRemote();
-      else this.prepare();
-      return;
+    const { resource, change } = this;
+    const { twopc, devices, connections, host } = resource;
+    if (twopc.local !== this) return;
+    const mayBegin = (): boolean => change.kind === 'disconnect' || !connections.some(isComparing84);
+    if (!mayBegin()) return whenState(resource, mayBegin, () => this.begin());
+    if (change.resize === undefined) {
+      let clusterWide = false;
+      const code = changeState(resource, { ...change.options, prepare: true }, () => {
+        change.edit('prepare', undefined);
+        clusterWide = isClusterWide(resource, change);
+        this.word = change.word();
+      });
+      if (code < StateCode.Success) return this.finish(code);
+      if (!clusterWide) return this.finish(code === StateCode.NothingToDo ? code : this.changeLocally());
+    } else if (change.resize.device.now.disk < DiskState.Inconsistent) {
+      // The disk has failed while the request waited, and without any disk nothing would limit the size.
+      return this.finish(ErrorCode.NoDisk);
     }
-    let clusterWide = false;
-    const { options } = this.change;
-    const code = changeState(this.resource, { ...options, prepare: true }, () => {
-      this.change.edit('prepare', undefined);
-      clusterWide = isClusterWide(this.resource, this.change);
-      this.word = this.change.word();
-    });
-    if (code < StateCode.Success) return this.finish(code);
-    if (code === StateCode.NothingToDo && !clusterWide) return this.finish(code);
-    if (!clusterWide) return this.commitLocally();
     if (twopc.remote !== undefined) return this.waitForRemote();
-    const { devices, host } = this.resource;
-    devices.forEach(host.actions.storeVote);
-    if (
-      this.change.kind === 'connect' &&
-      (isChangingUuid(this.resource) || devices.some(({ vote }) => vote.isStoring))
-    )
-      return this.retryOrFinish(StateCode.ConcurrentStateChange, false);
+    if (change.resize === undefined) devices.forEach(host.actions.storeVote);
+    if (change.kind === 'connect' && (isChangingUuid(resource) || devices.some(({ vote }) => vote.isStoring)))
+      return this.retryOrFinish(StateCode.ConcurrentStateChange);
     this.prepare();
   }
 
   // --- preparing
 
   private waitForRemote(): void {
-    const { ports } = this.resource.host;
-    let waiting = true;
-    const patience = this.resource.options.twopcTimeout * 100 + this.randomDelay();
-    this.timer = ports.scheduler.after(patience, {
-      onTimer: () => {
-        if (!waiting) return;
-        waiting = false;
-        logLine(this.resource, 'info', 'Two-phase commit: not woken up in time');
-        this.retryOrFinish(StateCode.ConcurrentStateChange, false);
-      },
+    const { resource, change } = this;
+    const { scheduler } = resource.host.ports;
+    whenRemoteEnds(resource, resource.options.twopcTimeout * 100 + this.randomDelay(), (hasEnded) => {
+      if (!hasEnded) {
+        logLine(resource, 'info', 'Two-phase commit: not woken up in time');
+        this.retryOrFinish(StateCode.ConcurrentStateChange);
+      } else if (change.kind !== 'connect') scheduler.soon({ run: () => this.begin() });
+      else scheduler.after(ownTurn(resource), { onTimer: () => this.begin() });
     });
-    this.resource.twopc.remoteEndWaiters.push(() => {
-      if (!waiting) return;
-      waiting = false;
-      this.timer?.cancel();
-      if (this.change.kind !== 'connect') ports.scheduler.soon({ run: () => this.begin() });
-      else this.timer = ports.scheduler.after(ownTurn(this.resource), { onTimer: () => this.begin() });
-    });
-  }
-
-  private waitForHandshake(): void {
-    whenState(
-      this.resource,
-      () => !this.resource.connections.some(isComparing84),
-      () => this.begin(),
-    );
   }
 
   private askDrbd84(peer: Connection, reachable: NodeMask): void {
@@ -144,7 +117,7 @@ class Coordinator implements LocalTransaction {
     const commit = (): number => this.changeLocally(reachable);
     drbd84.requestChange(peer, this.change, this.word, commit, (code, infoTexts) => {
       this.infoTexts = [...infoTexts];
-      this.retryOrFinish(code, false);
+      this.retryOrFinish(code);
     });
   }
 
@@ -152,13 +125,8 @@ class Coordinator implements LocalTransaction {
     const { resource, change } = this;
     const { ports } = resource.host;
     const { target } = change;
-    if (
-      target !== undefined &&
-      change.kind !== 'connect' &&
-      target.now.cstate !== ConnectionState.Connected
-    ) {
+    if (target && change.kind !== 'connect' && target.now.cstate !== ConnectionState.Connected)
       return this.finish(StateCode.NeedConnection);
-    }
     do this.tid = ports.random.below(0x1_0000_0000);
     while (this.tid === 0);
     resource.twopc.notePrepared(directlyConnected(resource));
@@ -171,11 +139,10 @@ class Coordinator implements LocalTransaction {
       this.outcome.reachable &= ~nodeBit(target.peerNodeId);
     }
     const peers = resource.connections.filter((connection) => hasNode(reach, connection.peerNodeId));
-    if (peers.length === 0) return this.commitLocally(reach);
+    if (peers.length === 0) return this.finish(this.changeLocally(reach));
     if (peers[0]?.capabilities.speaks84) return this.askDrbd84(peers[0], this.outcome.reachable);
     this.logPreparing();
     this.preparing = true;
-
     for (const peer of peers) {
       this.votes.set(peer, 'pending');
       this.sendPrepare(peer, complement(reach));
@@ -229,23 +196,17 @@ class Coordinator implements LocalTransaction {
     if (this.votes.get(connection) !== 'pending') return;
     const vote = voteIn(reply);
     this.votes.set(connection, vote);
-    if (vote === 'yes') this.merge(connection, reply);
-    if (vote === 'no') {
-      this.infoTexts.push(
-        `Declined by peer ${connection.name} (id: ${connection.peerNodeId}), see the kernel log there\n`,
-      );
+    if (vote === 'yes') {
+      this.outcome[this.isLeaving(connection) ? 'targetReachable' : 'reachable'] |= reply.reachableNodes;
+      mergePrimaries(this.outcome, reply, this.change.resize !== undefined);
     }
+    const { name, peerNodeId } = connection;
+    if (vote === 'no')
+      this.infoTexts.push(`Declined by peer ${name} (id: ${peerNodeId}), see the kernel log there\n`);
     this.evaluate();
   }
-  private merge(connection: Connection, reply: Reply): void {
-    if (this.change.kind === 'disconnect' && connection === this.change.target) {
-      this.outcome.targetReachable |= reply.reachableNodes;
-    } else {
-      this.outcome.reachable |= reply.reachableNodes;
-    }
-    this.outcome.primaryNodes |= reply.primaryNodes;
-    if (this.change.resize === undefined) this.outcome.weakNodes |= reply.weakNodes;
-    else if (reply.weakNodes < this.outcome.weakNodes) this.outcome.weakNodes = reply.weakNodes;
+  private isLeaving(peer: Connection): boolean {
+    return this.change.kind === 'disconnect' && peer === this.change.target;
   }
   /** A neighbour is gone that had yet to reply, or that is to be connected (engine.md 7.4). */
   onConnectionLost(connection: Connection): void {
@@ -260,12 +221,9 @@ class Coordinator implements LocalTransaction {
   yieldTo(): void {
     this.conclude(StateCode.ConcurrentStateChange);
   }
-  /** The per-volume handshake of a connect made progress. */
-  onHandshakeProgress(): void {
-    this.evaluate();
-  }
 
-  private evaluate(): void {
+  /** Concludes if all votes are in. Also called when the handshake of a connect has made progress. */
+  evaluate(): void {
     const { change, votes } = this;
     if (!this.preparing) return;
     if (anyVote(votes, 'retry')) return this.conclude(StateCode.ConcurrentStateChange);
@@ -293,13 +251,11 @@ class Coordinator implements LocalTransaction {
     const { resize } = this.change;
     if (code === StateCode.ClusterWideSuccess && resize !== undefined) return this.concludeResize(resize);
     if (code === StateCode.ClusterWideSuccess) code = this.checkOutcome();
-    if (code < StateCode.Success) {
-      this.sendVerdict('P_TWOPC_ABORT');
-      const text = `Aborting cluster-wide state change ${this.tid} (${this.elapsed()}ms) rv = ${code}`;
-      logLine(this.resource, 'info', text);
-      return this.retryOrFinish(code, true);
-    }
-    this.commitCluster();
+    if (code >= StateCode.Success) return this.commitCluster();
+    this.sendVerdict('P_TWOPC_ABORT');
+    const text = `Aborting cluster-wide state change ${this.tid} (${this.elapsed()}ms) rv = ${code}`;
+    logLine(this.resource, 'info', text);
+    this.retryOrFinish(code, true);
   }
   /** The smallest of the maximum sizes counts, unless the operator wants less (engine.md 7.5). */
   private concludeResize(plan: ResizePlan): void {
@@ -341,9 +297,7 @@ class Coordinator implements LocalTransaction {
       resource.now.role === Role.Primary && (roleChange === undefined || change.kind === 'connect');
     if (promoting || staysPrimary) {
       outcome.primaryNodes |= ownNode(resource);
-      if (resourceHasAccessibleData(resource)) {
-        outcome.weakNodes |= complement(this.reachImmediately());
-      }
+      if (resourceHasAccessibleData(resource)) outcome.weakNodes |= complement(this.reachImmediately());
     }
     const text = `State change ${this.tid}: primary_nodes=${hex(outcome.primaryNodes)}, weak_nodes=${hex(outcome.weakNodes)}`;
     logLine(resource, 'info', text);
@@ -399,25 +353,20 @@ class Coordinator implements LocalTransaction {
     const flags = isIncapable ? request.flags | TWOPC_FLAG.PRI_INCAPABLE : request.flags;
     for (const [peer, vote] of this.votes) {
       if (vote === 'pending' && !peer.link.up) continue;
-      const toTarget = this.change.kind === 'disconnect' && peer === this.change.target;
+      const reached = this.isLeaving(peer) ? outcome.targetReachable : outcome.reachable;
       peer.link.sendData({
         type,
         ...request,
         flags: flags >>> 0,
         primaryNodes: outcome.primaryNodes,
-        reachableNodes:
-          type === 'P_TWOPC_ABORT' ? NO_NODES : toTarget ? outcome.targetReachable : outcome.reachable,
+        reachableNodes: type === 'P_TWOPC_ABORT' ? NO_NODES : reached,
       });
     }
     if (type === 'P_TWOPC_ABORT' && this.change.kind === 'connect') endSession(this.change.target);
   }
 
   /** `reachable` is given if no peer is reachable: this node is the only member from now on (engine.md 7.6). */
-  private commitLocally(reachable?: NodeMask): void {
-    this.finish(this.changeLocally(reachable));
-  }
-
-  private changeLocally(reachable: NodeMask | undefined): number {
+  private changeLocally(reachable?: NodeMask): number {
     const { resize } = this.change;
     const options = { ...this.change.options, ...(reachable !== undefined && { reachable }) };
     if (resize === undefined)
@@ -430,28 +379,23 @@ class Coordinator implements LocalTransaction {
 
   private randomDelay(): number {
     const { resource } = this;
-    const links = resource.connections.filter(
-      (connection) => connection.now.cstate >= ConnectionState.Connecting,
-    ).length;
+    const links = resource.connections.filter(({ now }) => now.cstate >= ConnectionState.Connecting).length;
     const limit =
       resource.options.twopcRetryTimeout * 100 * Math.max(1, links) * 2 ** Math.min(this.retries, 5);
     return resource.host.ports.random.below(Math.max(1, limit));
   }
-  private retryOrFinish(code: number, alreadyAborted: boolean): void {
+  private retryOrFinish(code: number, alreadyAborted = false): void {
+    // A connect is retried by its caller (connection/connect-transaction.ts).
     const transient = code === StateCode.Timeout || code === StateCode.ConcurrentStateChange;
-    if (!transient || this.change.dontRetry) return this.finish(code);
+    if (!transient || this.change.kind === 'connect') return this.finish(code);
     const delay = this.randomDelay();
     this.retries++;
     this.infoTexts = [];
-    if (alreadyAborted) {
-      logLine(this.resource, 'info', `Retrying cluster-wide state change after ${delay}ms`);
-    }
-    this.timer = this.resource.host.ports.scheduler.after(delay, { onTimer: () => this.begin() });
+    if (alreadyAborted) logLine(this.resource, 'info', `Retrying cluster-wide state change after ${delay}ms`);
+    this.resource.host.ports.scheduler.after(delay, { onTimer: () => this.begin() });
   }
   private finish(code: number): void {
-    if (this.finished) return;
-    this.preparing = false;
-    this.timer?.cancel();
+    if (this.resource.twopc.local !== this) return;
     this.resource.twopc.local = undefined;
     restoreUpToDate(this.resource);
     if (this.change.kind === 'connect') restAfterConnect(this.resource, code, () => startNext(this.resource));

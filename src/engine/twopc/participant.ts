@@ -7,7 +7,7 @@ import { mayBeRaisedByConnect } from '../facts/absent-disk';
 import { hasOwnData, servesData } from '../facts/node-data';
 import { joinsNeighbour } from '../facts/vote';
 import { changedField, describeChange } from '../model/change-words';
-import { logLine } from '../model/object-log';
+import { hex, logLine } from '../model/object-log';
 import {
   type Connection,
   directlyConnected,
@@ -19,6 +19,7 @@ import {
   type ClusterOutcome,
   emptyOutcome,
   MAX_SEEN_ABORTS,
+  mergePrimaries,
   type Prepare,
   type PrepareResize,
   RemoteTransaction,
@@ -51,21 +52,10 @@ const REPLY_OF: Record<Vote, ReplyType | undefined> = {
 const keyOf = (packet: { initiatorNodeId: number; tid: number }): string =>
   `${packet.initiatorNodeId}/${packet.tid}`;
 
-function reply(
-  to: Connection,
-  packet: { tid: number; initiatorNodeId: number; volume: number },
-  type: ReplyType,
-  outcome?: ClusterOutcome,
-): void {
-  to.link.sendControl({
-    type,
-    volume: packet.volume,
-    tid: packet.tid,
-    initiatorNodeId: packet.initiatorNodeId,
-    reachableNodes: outcome?.reachable ?? NO_NODES,
-    primaryNodes: outcome?.primaryNodes ?? NO_NODES,
-    weakNodes: outcome?.weakNodes ?? NO_NODES,
-  });
+function reply(to: Connection, packet: Prepare, type: ReplyType, outcome: ClusterOutcome): void {
+  const { volume, tid, initiatorNodeId } = packet;
+  const { reachable: reachableNodes, primaryNodes, weakNodes } = outcome;
+  to.link.sendControl({ type, volume, tid, initiatorNodeId, reachableNodes, primaryNodes, weakNodes });
 }
 
 // --- packets
@@ -86,11 +76,8 @@ export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareRes
   const local = twopc.local;
   if (local?.preparing) {
     if (packet.initiatorNodeId > resource.nodeId) return reject(from, packet, local.tid);
-    logLine(
-      resource,
-      'info',
-      `Aborting local state change ${local.tid} to yield to remote state change ${packet.tid}.`,
-    );
+    const text = `Aborting local state change ${local.tid} to yield to remote state change ${packet.tid}.`;
+    logLine(resource, 'info', text);
     local.yieldTo();
   }
   if (twopc.seenAborts.delete(keyOf(packet))) return;
@@ -112,11 +99,8 @@ const comparesUuids = (packet: Prepare): boolean =>
   changedField(packet, 'disk') === DiskState.Negotiating;
 
 function reject(from: Connection, packet: Prepare, because: number): void {
-  logLine(
-    from,
-    'info',
-    `Rejecting concurrent remote state change ${packet.tid} because of state change ${because}`,
-  );
+  const text = `Rejecting concurrent remote state change ${packet.tid} because of state change ${because}`;
+  logLine(from, 'info', text);
   askToRetry(from, packet);
 }
 export function askToRetry(from: Connection, packet: Prepare): void {
@@ -139,28 +123,17 @@ function onDuplicate(running: RemoteTransaction, from: Connection): void {
 
 export function onVerdict(from: Connection, packet: Verdict): void {
   const { resource } = from;
-  const running = resource.twopc.remote;
-  if (running === undefined || keyOf(running.packet) !== keyOf(packet)) {
-    if (packet.type === 'P_TWOPC_ABORT') {
-      rememberAbort(resource, keyOf(packet));
-      forward(packet, from);
-    } else if (running !== undefined || resource.twopc.local?.preparing) {
-      const current = running?.packet.tid ?? resource.twopc.local?.tid ?? 0;
-      logLine(
-        from,
-        'info',
-        `Ignoring ${packet.type} packet ${packet.tid} current processing state change ${current}`,
-      );
-    }
-    return;
+  const { remote, local, seenAborts } = resource.twopc;
+  if (remote !== undefined && keyOf(remote.packet) === keyOf(packet))
+    return packet.type === 'P_TWOPC_ABORT' ? abort(remote, packet, from) : commit(remote, packet, from);
+  if (packet.type === 'P_TWOPC_ABORT') {
+    if (seenAborts.size >= MAX_SEEN_ABORTS) seenAborts.clear();
+    seenAborts.add(keyOf(packet));
+    forward(packet, from);
+  } else if (remote !== undefined || local?.preparing) {
+    const current = `current processing state change ${remote?.packet.tid ?? local?.tid}`;
+    logLine(from, 'info', `Ignoring ${packet.type} packet ${packet.tid} ${current}`);
   }
-  if (packet.type === 'P_TWOPC_ABORT') return abort(running, packet, from);
-  commit(running, packet, from);
-}
-function rememberAbort(resource: Resource, key: string): void {
-  const { seenAborts } = resource.twopc;
-  if (seenAborts.size >= MAX_SEEN_ABORTS) seenAborts.clear();
-  seenAborts.add(key);
 }
 
 export function onTwopcReply(from: Connection, packet: Reply): void {
@@ -173,9 +146,7 @@ export function onTwopcReply(from: Connection, packet: Reply): void {
   running.votes.set(from, vote);
   if (vote === 'yes') {
     running.outcome.reachable |= packet.reachableNodes;
-    running.outcome.primaryNodes |= packet.primaryNodes;
-    if (running.resize === undefined) running.outcome.weakNodes |= packet.weakNodes;
-    else if (packet.weakNodes < running.outcome.weakNodes) running.outcome.weakNodes = packet.weakNodes;
+    mergePrimaries(running.outcome, packet, running.resize !== undefined);
   }
   answerIfReady(running);
 }
@@ -202,16 +173,15 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   resource.twopc.notePrepared(reachable, remote);
   remote.timer = resource.host.ports.scheduler.after(resource.options.twopcTimeout * 100, {
     onTimer: () => {
-      if (resource.twopc.remote !== remote) return;
       logLine(resource, 'info', `Two-phase commit ${packet.tid} timeout`);
       affected?.link.noteDisconnect('called-off');
       dropRemote(remote);
     },
   });
   // A connecting initiator counts as reachable. A disconnecting one does not: it adds itself.
-  if (changedField(packet, 'conn') === ConnectionState.Connected)
-    reachable |= nodeBit(packet.initiatorNodeId);
-  if (changedField(packet, 'conn') === ConnectionState.Disconnecting) {
+  const conn = changedField(packet, 'conn');
+  if (conn === ConnectionState.Connected) reachable |= nodeBit(packet.initiatorNodeId);
+  if (conn === ConnectionState.Disconnecting) {
     reachable &= ~nodeBit(packet.initiatorNodeId);
     if (affected && packet.targetNodeId === resource.nodeId) affected.link.noteDisconnect('agreed');
   }
@@ -230,15 +200,10 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   const text = describeChange(packet.initiatorNodeId, packet.targetNodeId, packet);
   logLine(resource, 'info', `Preparing remote state change ${packet.tid}: ${text}`);
   if (remote.isConnect && affected !== undefined) beginHandshake(affected);
-  countJoiningDisks(resource);
+  // A disk that connects to another node is a voter before we agree: the verdict may never reach us.
+  const joining = resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour));
+  countAsVoters(resource, joining);
   voteAndForward(remote, from);
-}
-/** A disk that connects to another node is a voter before we agree: the verdict may never reach us. */
-function countJoiningDisks(resource: Resource): void {
-  countAsVoters(
-    resource,
-    resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour)),
-  );
 }
 function countAsVoters(resource: Resource, disks: readonly PeerDevice[]): void {
   if (disks.length === 0) return;
@@ -318,22 +283,16 @@ function nextHops(from: Connection, nodesToReach: NodeMask): { next: Connection[
 /** Also called when the handshake of a connect made progress. */
 export function answerIfReady(remote: RemoteTransaction): void {
   if (remote.answered !== undefined || !remote.ready) return;
-  const again = (): void => void (remote.resource.twopc.remote === remote && answerIfReady(remote));
-  const leaves =
-    remote.verdict === 'P_TWOPC_YES' &&
-    remote.affected !== undefined &&
-    remote.packet.type === 'P_TWOPC_PREPARE';
-  if (leaves && storesOutdated(remote.resource, remote.packet, 'peerDisk', again)) return;
-  if (leaves && hasNoDiskToOutdate(remote.resource, remote.packet)) refuseToOutdate(remote);
+  const { resource, packet, affected, votes } = remote;
+  const again = (): void => void (resource.twopc.remote === remote && answerIfReady(remote));
+  const leaves = remote.verdict === 'P_TWOPC_YES' && affected !== undefined;
+  if (leaves && storesOutdated(resource, packet, 'peerDisk', again)) return;
+  if (leaves && hasNoDiskToOutdate(resource, packet)) refuseToOutdate(remote);
   remote.answered = remote.verdict;
-  if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(remote.resource, remote.affected);
-  for (const parent of remote.parents) {
-    if (!remote.votes.has(parent) || remote.votes.get(parent) === 'yes') {
-      reply(parent, remote.packet, remote.answered, remote.outcome);
-    }
-  }
-  if (remote.answered === 'P_TWOPC_RETRY' && remote.own === 'retry' && remote.votes.size === 0)
-    dropRemote(remote);
+  if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(resource, affected);
+  for (const parent of remote.parents)
+    if ((votes.get(parent) ?? 'yes') === 'yes') reply(parent, packet, remote.answered, remote.outcome);
+  if (remote.answered === 'P_TWOPC_RETRY' && remote.own === 'retry' && votes.size === 0) dropRemote(remote);
 }
 
 /** The kernel module and earlier releases would ask again for ever. Once the connection is lost, the disconnect needs no vote. */
@@ -355,19 +314,14 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
     commitAgreedSize(remote, packet, from);
     return endRemote(remote);
   }
-  logLine(
-    from,
-    'info',
-    `Committing remote state change ${packet.tid} (primary_nodes=${packet.primaryNodes.toString(16).toUpperCase()})`,
-  );
+  const text = `Committing remote state change ${packet.tid} (primary_nodes=${hex(packet.primaryNodes)})`;
+  logLine(from, 'info', text);
   const reachable = commitReachableNodes(packet);
   const reached = resource.connections.filter(({ peerNodeId }) => hasNode(reachable ?? NO_NODES, peerNodeId));
   noteLeftOut(resource, reached, reachable ?? NO_NODES);
-  const outcome: ClusterOutcome = {
-    reachable: reachable ?? remote.outcome.reachable,
-    targetReachable: NO_NODES,
+  const outcome = {
+    ...emptyOutcome(reachable ?? remote.outcome.reachable),
     primaryNodes: packet.primaryNodes,
-    weakNodes: NO_NODES,
   };
   remote.edit.primariesIncapable = (packet.flags & TWOPC_FLAG.PRI_INCAPABLE) !== 0;
   const code = changeState(
@@ -407,20 +361,14 @@ function endRemote(remote: RemoteTransaction): void {
 /** The verdict can no longer arrive: drops the transaction, and aborts it on the nodes we forwarded it to (engine.md 6.1 step 4). */
 function dropRemote(remote: RemoteTransaction): void {
   const { packet } = remote;
-  for (const connection of remote.votes.keys()) {
-    if (connection.now.cstate !== ConnectionState.Connected) continue;
-    connection.link.sendData({
-      type: 'P_TWOPC_ABORT',
-      volume: packet.volume,
-      tid: packet.tid,
-      flags: packet.flags,
-      initiatorNodeId: packet.initiatorNodeId,
-      targetNodeId: packet.targetNodeId,
-      nodesToReach: packet.nodesToReach,
-      primaryNodes: NO_NODES,
-      reachableNodes: NO_NODES,
-    });
-  }
+  const verdict = {
+    ...packet,
+    type: 'P_TWOPC_ABORT',
+    primaryNodes: NO_NODES,
+    reachableNodes: NO_NODES,
+  } as const;
+  for (const { now, link } of remote.votes.keys())
+    if (now.cstate === ConnectionState.Connected) link.sendData(verdict);
   // The other nodes may have committed the resize without us.
   const grown =
     remote.resize && remote.answered === 'P_TWOPC_YES' ? remote.resource.volume(packet.volume) : undefined;

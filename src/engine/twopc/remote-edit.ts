@@ -6,8 +6,8 @@ import { disksOutdatedBy } from '../facts/left-in-order';
 import { isStartingSync } from '../facts/derived';
 import { changedField } from '../model/change-words';
 import { sameUuid } from '../model/lineage';
-import { type Connection, type PeerDevice, type Resource } from '../model/objects';
-import { stagedState } from '../model/session';
+import { type Connection, type PeerDevice, type PeerDeviceState, type Resource } from '../model/objects';
+import { type StagedPeerState, stagedState } from '../model/session';
 import { type ChangePhase, type ClusterOutcome, type RemoteEdit } from '../model/twopc-state';
 import { hasNode, NO_NODES } from '../node-mask';
 import { noteFarPrimaries } from '../state/note-far-primaries';
@@ -42,27 +42,17 @@ export function editConnect(
     const primary = hasNode(outcome.primaryNodes, connection.peerNodeId);
     connection.next.peerRole = primary ? Role.Primary : Role.Secondary;
   }
-  for (const peerDevice of connection.peerDevices) {
-    applyStaged(peerDevice);
-    outdateIfPeerMovedOn(peerDevice);
+  for (const { session, next, device, resource } of connection.peerDevices) {
+    const staged = stagedState(session);
+    if (staged?.repl === ReplicationState.Off) connection.next.cstate = ConnectionState.Disconnecting;
+    else if (staged !== undefined) takeStaged(next, staged);
+    // The peer had our current UUID, and has a newer one now (engine.md 4.6).
+    if (session.hasLeftUsBehind && resource.next.role !== Role.Primary)
+      device.next.disk = atMostOutdated(device.next.disk);
   }
 }
-/** The peer had our current UUID, and has a newer one now (engine.md 4.6). */
-function outdateIfPeerMovedOn({ session, device: { next }, resource }: PeerDevice): void {
-  if (!session.hasLeftUsBehind || resource.next.role === Role.Primary) return;
-  if (next.disk > DiskState.Outdated) next.disk = DiskState.Outdated;
-}
-function applyStaged(peerDevice: PeerDevice): void {
-  const { connection } = peerDevice;
-  const staged = stagedState(peerDevice.session);
-  if (staged === undefined) return;
-  if (staged.repl === ReplicationState.Off) {
-    connection.next.cstate = ConnectionState.Disconnecting;
-    return;
-  }
-  peerDevice.next.repl = staged.repl;
-  peerDevice.next.pdsk = staged.pdsk;
-  peerDevice.next.resyncSuspPeer = staged.resyncSuspPeer;
+export function takeStaged(next: PeerDeviceState, { repl, pdsk, resyncSuspPeer }: StagedPeerState): void {
+  Object.assign(next, { repl, pdsk, resyncSuspPeer });
 }
 
 /** An empty change. A Primary with data regards an initiator that it is not connected to as Outdated (6.4). */
@@ -72,14 +62,10 @@ function editEmpty(
   outcome: ClusterOutcome | undefined,
 ): void {
   const isRival = hasNode(outcome?.primaryNodes ?? NO_NODES, packet.initiatorNodeId);
-  if (resource.now.role === Role.Primary && primariesIncapable !== true && !isRival) {
-    const connection = resource.connectionTo(packet.initiatorNodeId);
-    if (connection !== undefined && connection.now.cstate < ConnectionState.Connected) {
-      for (const peerDevice of connection.peerDevices) {
-        if (peerDevice.next.pdsk > DiskState.Outdated) peerDevice.next.pdsk = DiskState.Outdated;
-      }
-    }
-  }
+  const outdates = resource.now.role === Role.Primary && primariesIncapable !== true && !isRival;
+  const connection = resource.connectionTo(packet.initiatorNodeId);
+  if (outdates && connection !== undefined && connection.now.cstate < ConnectionState.Connected)
+    for (const { next } of connection.peerDevices) next.pdsk = atMostOutdated(next.pdsk);
   if (phase === 'commit') becomeUpToDate(resource);
 }
 /** Consistent disks become UpToDate again, unless a diskless Primary or a reconciliation forbids it (engine.md 6.4). */
@@ -99,11 +85,6 @@ export function foreseenTarget({ resource, packet }: RemoteEdit): PeerDevice | u
   const target = isTarget ? packet.initiatorNodeId : packet.targetNodeId;
   return resource.volume(packet.volume)?.peerDeviceOf(target);
 }
-/** The Primary refuses if it would lose quorum, or its last data. */
-function foreseeTarget(edit: RemoteEdit): void {
-  const target = foreseenTarget(edit);
-  if (target && target.next.pdsk > DiskState.Outdated) target.next.pdsk = DiskState.Outdated;
-}
 /** A diskless Primary that can suspend I/O accepts a resync by bitmap: its peers try to resync their bits only once, after they connect. */
 export function waitsForResyncOfPeers(edit: RemoteEdit): boolean {
   const target = foreseenTarget(edit);
@@ -112,13 +93,19 @@ export function waitsForResyncOfPeers(edit: RemoteEdit): boolean {
 }
 
 function editFarAway(edit: RemoteEdit, phase: ChangePhase, outcome: ClusterOutcome | undefined): void {
-  if (phase === 'prepare' && edit.resource.now.role === Role.Primary) foreseeTarget(edit);
+  // The Primary refuses a resync that would cost it quorum, or its last data.
+  const target = phase === 'prepare' && edit.resource.now.role === Role.Primary && foreseenTarget(edit);
+  if (target) target.next.pdsk = atMostOutdated(target.next.pdsk);
   if (phase !== 'commit' || outcome === undefined) return;
   const connection = edit.resource.connectionTo(edit.packet.initiatorNodeId);
   if (connection?.now.cstate !== ConnectionState.Connected) return;
   const role = changedField(edit.word, 'peer');
   if (role !== undefined) connection.next.peerRole = asRole(role);
 }
+
+/** A diskless node stays diskless. */
+export const atMostOutdated = (disk: DiskState): DiskState =>
+  disk > DiskState.Outdated ? DiskState.Outdated : disk;
 
 /** A leaving node requests Outdated for all volumes; a disk in a worse state, or none, stays as it is. */
 export const outdatedOr = (word: number, disk: DiskState): DiskState =>

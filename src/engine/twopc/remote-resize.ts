@@ -40,12 +40,8 @@ export function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, fro
   if (device === undefined || agreed === null || resize === undefined) return;
   const maximum = maximumSize(device);
   if (agreed.exposedSize > maximum) {
-    logLine(
-      device,
-      'error',
-      `Refusing a size of ${agreed.exposedSize} sectors: ${maximum} are the most possible here`,
-    );
-    return;
+    const text = `Refusing a size of ${agreed.exposedSize} sectors: ${maximum} are the most possible here`;
+    return logLine(device, 'error', text);
   }
   applyAgreedSize(device, {
     size: agreed.exposedSize,

@@ -19,10 +19,7 @@ export function validate(remote: RemoteTransaction): Vote {
   const { resource, affected } = remote;
   if (remote.resize !== undefined) return voteOnResize(remote, remote.resize);
   if (affected === undefined && isFarPromotion(remote)) return vote(remote, checkFarPromotion(resource));
-  if (
-    affected !== undefined &&
-    (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected))
-  )
+  if (affected && (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected)))
     return 'no';
   if (isOfferBeforeOurEnd(remote)) return 'retry';
   if (takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
@@ -38,13 +35,9 @@ export function validate(remote: RemoteTransaction): Vote {
   if (!remote.isConnect || affected === undefined) return vote(remote, code);
   if (code === StateCode.PrimaryReader) noteRefusal(affected, { kind: 'held-open' });
   // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
-  if (
-    code === StateCode.TwoPrimaries &&
-    resource.now.suspQuorum &&
-    resource.now.role === Role.Primary &&
-    affected.peerDevices[0] !== undefined
-  )
-    yieldToNewerData(affected.peerDevices[0]);
+  const [first] = affected.peerDevices;
+  const isSuspended = resource.now.suspQuorum && resource.now.role === Role.Primary;
+  if (code === StateCode.TwoPrimaries && isSuspended && first !== undefined) yieldToNewerData(first);
   return vote(remote, code);
 }
 

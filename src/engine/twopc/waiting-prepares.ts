@@ -4,27 +4,25 @@ import { isOpenReadOnly } from '../facts/derived';
 import { changedField } from '../model/change-words';
 import { type Connection, type Resource } from '../model/objects';
 import { type Prepare } from '../model/twopc-state';
-import { whenStateOrAfter } from '../model/waiters';
+import { whenRemoteEnds, whenStateOrAfter } from '../model/waiters';
 import { askToRetry, onPrepare } from './participant';
 
 export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   const { resource } = from;
   const { lookAtOpeners } = resource.host.settings;
+  const prepare = (): void => onPrepare(from, packet);
   if (lookAtOpeners !== undefined && leavesPrimary(from, packet))
-    lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry : onPrepare)(from, packet)));
-  else if (isKeptOutByReaders(from, packet))
-    whenStateOrAfter(
-      resource,
-      resource.options.autoPromoteTimeout * 100,
-      () => !hasReaders(resource),
-      putOff(from, () => onPrepare(from, packet)),
+    lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry(from, packet) : prepare())));
+  else if (isKeptOutByReaders(from, packet)) {
+    const patience = resource.options.autoPromoteTimeout * 100;
+    whenStateOrAfter(resource, patience, () => !hasReaders(resource), putOff(from, prepare));
+  } else if (overtakesVerdict(from, packet)) {
+    const run = putOff(from, prepare);
+    // A twentieth of twopc-timeout.
+    whenRemoteEnds(resource, resource.options.twopcTimeout * 5, () =>
+      resource.host.ports.scheduler.soon({ run }),
     );
-  else if (overtakesVerdict(from, packet))
-    afterVerdict(
-      from,
-      putOff(from, () => onPrepare(from, packet)),
-    );
-  else onPrepare(from, packet);
+  } else prepare();
 }
 
 /** Pauses reading. Returns a function that runs `action` and resumes, unless the connection has ended by then. */
@@ -64,24 +62,7 @@ function isKeptOutByReaders({ resource }: Connection, packet: Prepare): boolean 
 /** A node connects to us while the verdict of its last change is still travelling through another node. Waiting for it delays no writes. */
 function overtakesVerdict(from: Connection, packet: Prepare): boolean {
   const running = from.resource.twopc.remote;
-  if (
-    running === undefined ||
-    from.now.cstate === ConnectionState.Connected ||
-    running.parents.includes(from)
-  )
-    return false;
-  return running.packet.initiatorNodeId === packet.initiatorNodeId && running.packet.tid !== packet.tid;
-}
-
-/** Calls `goOn` when the running transaction ends, or after a twentieth of twopc-timeout. */
-function afterVerdict({ resource }: Connection, goOn: () => void): void {
-  const { scheduler } = resource.host.ports;
-  let waits = true;
-  const end = (): void => {
-    if (waits) scheduler.soon({ run: goOn });
-    waits = false;
-    timer.cancel();
-  };
-  const timer = scheduler.after(resource.options.twopcTimeout * 5, { onTimer: end });
-  resource.twopc.remoteEndWaiters.push(end);
+  if (running === undefined || from.now.cstate === ConnectionState.Connected) return false;
+  const { initiatorNodeId, tid } = running.packet;
+  return !running.parents.includes(from) && initiatorNodeId === packet.initiatorNodeId && tid !== packet.tid;
 }
