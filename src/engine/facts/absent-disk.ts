@@ -67,10 +67,10 @@ function lacksOurUuid({ device, peerNodeId }: PeerDevice): boolean {
   return isOlder(bitmapUuid, superblock.currentUuid) && !hasNode(device.known.mayBeOnCurrent, peerNodeId);
 }
 
-/** A sync target disconnects, or its disk fails, at a point where it may already have received all blocks. */
+/** A sync target disconnects, or loses its disk, at a point where it may already have received all blocks. */
 export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceChange): boolean {
   if (old.pdsk !== DiskState.Inconsistent || old.repl < ReplicationState.Established) return false;
-  if (next.repl !== ReplicationState.Off && next.pdsk !== DiskState.Failed) return false;
+  if (next.repl !== ReplicationState.Off && next.pdsk >= DiskState.Inconsistent) return false;
   // A diskless node is not the sync source, and cannot see the resync's progress.
   if (peerDevice.device.backing === undefined) return true;
   if (peerDevice.bitmapSlot < 0) return false;

@@ -140,3 +140,7 @@ export function diskStateFromMetadata(node: DeviceChange, side: Side): DiskState
 export function hasNewerUuidThan({ uuids }: PeerDevice, uuid: bigint | undefined): boolean {
   return uuids !== undefined && uuid !== undefined && relationTo(uuids, uuid) === 'former';
 }
+
+/** Our disk is no longer UpToDate, and the state that says so has not been sent to this peer yet. */
+export const isTakenForUpToDate = ({ device, announced }: PeerDevice): boolean =>
+  announced.disk === DiskState.UpToDate && device.now.disk < DiskState.UpToDate;

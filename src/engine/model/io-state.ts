@@ -137,8 +137,8 @@ export class DeviceIo {
   lostWrites = 0;
   /** The last read that met a bad block on every disk, until it succeeds, is overwritten, or the state changes. */
   badRead: SectorRange | undefined;
-  /** Writes of resync data that have begun. */
-  resyncWrites = 0;
+  /** Counts the writes of resync data, and the blocks that were added to a resync. */
+  resyncMarks = 0;
   /** Internal suspensions (attach, detach, resize): new requests wait while it is above 0. */
   suspendCount = 0;
   /** Application requests in the engine: the statistics counter upper-pending. */

@@ -62,7 +62,8 @@ function setBitsFor(peerDevice: PeerDevice, sector: number, sectors: number): vo
   const { device, bitmapSlot, now, io } = peerDevice;
   if (bitmapSlot >= 0 && device.backing && device.backing.bitmap.setRange(bitmapSlot, sector, sectors) > 0)
     io.hasNewBits = true;
-  // The reply to an earlier request may carry the old data, so it must not clear the bit.
+  // Neither the peer ack of an earlier write nor the reply to an earlier request may clear the bit: they are about the old data.
+  if (isOrBecomesSyncTarget(now.repl)) device.io.resyncMarks++;
   if (io.resync)
     device.io.intervals.forEach(sector, sectors, ANSWERS, (interval) => {
       if (interval instanceof ResyncInterval && interval.source === peerDevice)
@@ -104,7 +105,7 @@ export function setBitsForOthers(
     if (isNews || takesOurBits(other)) sendOutOfSync(other, sector, sectors);
   }
   backing.setInAllSlots(sector, sectors, source.bitmapSlot);
-  source.device.io.resyncWrites++;
+  source.device.io.resyncMarks++;
 }
 
 /**

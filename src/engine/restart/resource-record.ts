@@ -39,8 +39,8 @@ export interface ResourceRecord {
   readonly primaries?: readonly number[];
   /** Node ids of the peers for which this node, as a tiebreaker, keeps its vote. */
   readonly votes?: readonly number[];
-  /** Node ids of the peers whose disks were attached anew while an earlier daemon tried to resume from this record. */
-  readonly attachedAnew?: readonly number[];
+  /** The peers' disks (node id/volume) that were attached anew while an earlier daemon tried to resume from this record. */
+  readonly attachedAnew?: readonly string[];
 }
 
 function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): DiskRecord[] {

@@ -40,14 +40,16 @@ const exposesPeersData = ({ peerDevices, exposedUuid }: Device): boolean =>
 const upToDateIn = ({ snapshot }: ResourceRecord): DeviceSnapshot[] =>
   snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
 
+const diskKey = ({ peerNodeId, device }: PeerDevice): string => `${peerNodeId}/${device.vnr}`;
+
 export class SameData {
   /** Why the data may have changed. */
   doubt: string | undefined;
   private seen: Resource | undefined;
   /** For each minor whose users saw the data of the local disk: that disk's UUID and write count right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
-  /** Node ids of the peers whose disks were attached anew. A restarted peer says so only in its first handshake. */
-  readonly attachedAnew: Set<number>;
+  /** The peers' disks that were attached anew, by `diskKey`. A restarted peer says so only in its first handshake. */
+  readonly attachedAnew: Set<string>;
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
@@ -96,7 +98,7 @@ export class SameData {
     }
     for (const device of resource.devices) {
       for (const peer of device.peerDevices)
-        if (isDetached(peer.now.pdsk) || wasRestarted(peer)) this.attachedAnew.add(peer.peerNodeId);
+        if (isDetached(peer.now.pdsk) || wasRestarted(peer)) this.attachedAnew.add(diskKey(peer));
       const before = this.onOwnDisk.find(({ minor }) => minor === device.minor);
       this.doubt ??= before === undefined ? this.doubtOfPeers(device) : this.doubtOfDisk(before, device);
     }
@@ -150,13 +152,14 @@ export class SameData {
     const servers = peerDevices.filter(servesData);
     const differs = ({ uuids }: PeerDevice): boolean =>
       servers.some(({ peerNodeId }) => uuids?.bitmapUuids[peerNodeId] !== 0n);
-    const isBehind = (peer: PeerDevice): boolean => peerMayLackWrites(peer) && differs(peer);
+    const isBehind = (peer: PeerDevice): boolean =>
+      this.attachedAnew.has(diskKey(peer)) && peerMayLackWrites(peer) && differs(peer);
     return this.before.snapshot.info.role === Role.Primary && servers.some(isBehind);
   }
 
   /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */
   private mayLackUnflushed({ peerDevices }: Device): boolean {
-    const isNew = (peer: PeerDevice): boolean => this.attachedAnew.has(peer.peerNodeId);
+    const isNew = (peer: PeerDevice): boolean => this.attachedAnew.has(diskKey(peer));
     return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
   }
 

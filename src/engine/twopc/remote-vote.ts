@@ -5,7 +5,7 @@ import { isAboutToLeaveBehind, needsUuidBeforePeerLeaves } from '../facts/left-i
 import { openersInShort } from '../facts/opener-texts';
 import { changedField } from '../model/change-words';
 import { logLine } from '../model/object-log';
-import { type Device, type Resource } from '../model/objects';
+import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { yieldToNewerData } from '../state/force-secondary';
@@ -13,6 +13,7 @@ import { changeState } from '../state/transaction';
 import { takesCopiesFromPrimary } from './needed-copies';
 import { editRemoteChange, isOfferOfOldData, isOfferOfOtherData, waitsForResyncOfPeers } from './remote-edit';
 import { voteOnResize } from './remote-resize';
+import { isTakenForUpToDate } from '../facts/data-trust';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */
 export function validate(remote: RemoteTransaction): Vote {
@@ -21,7 +22,7 @@ export function validate(remote: RemoteTransaction): Vote {
   if (affected === undefined && isFarPromotion(remote)) return vote(remote, checkFarPromotion(resource));
   if (affected && (isOfferOfOtherData(remote.edit, affected) || isOfferOfOldData(remote.edit, affected)))
     return 'no';
-  if (isOfferBeforeOurEnd(remote)) return 'retry';
+  if (isOfferBeforeOurEnd(remote) || countsOnFormerState(remote)) return 'retry';
   if (takesCopiesFromPrimary(remote.edit)) return vote(remote, StateCode.NoQuorum);
   const code = changeState(
     resource,
@@ -57,6 +58,14 @@ function isOfferBeforeOurEnd({ affected, packet }: RemoteTransaction): boolean {
   const peer = affected?.peerDevice(packet.volume);
   const isResync = (changedField(packet, 'conn') ?? 0) > ReplicationState.Established;
   return isResync && peer?.decision?.endedAs !== undefined && peer.now.repl > ReplicationState.Established;
+}
+
+/** A node without good data of its own wants to be promoted, and has not been told yet that our disk is no longer UpToDate. */
+function countsOnFormerState(remote: RemoteTransaction): boolean {
+  const initiator = remote.resource.connectionTo(remote.packet.initiatorNodeId);
+  const isMisled = (peer: PeerDevice): boolean =>
+    peer.now.repl > ReplicationState.Off && peer.now.pdsk !== DiskState.UpToDate && isTakenForUpToDate(peer);
+  return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
 
 const isFarPromotion = (remote: RemoteTransaction): boolean =>

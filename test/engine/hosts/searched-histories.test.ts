@@ -339,6 +339,16 @@ test.each([
     'three-disks-linstor',
     'kill c; idle; detach a; slow-disk c 20,; up c, until c: -> SyncTarget; wait, 1 ms; lag b a 300 data,; attach a, until c: resync-finished; wait, 80 ms; power-off b,; lag b a 0.2,; busy; wait; expect a replication c Established; expect a disk UpToDate',
   ],
+  [
+    'two-disks-client-linstor',
+    'luck 35803; load seed=297 writers=1 burst=6 later=6 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=0 scatter=0 scattered=1; slow-disk a 0.11,; slow-disk b 0.57,; wait, 1.2 ms; crash a',
+  ],
+  ['two-disks-client', 'volumes 2; fail a volume 1; fail b volume 0; crash c; expect-no-errors'],
+  ['two-disks-client', 'idle; power-off a; cut a b; up a; crash c; busy; expect-no-errors'],
+  [
+    'tiebreaker-linstor',
+    'manager b; slow-disk b 0.16,; fail a writes; mend a,; wait, until a: -> UpToDate; replace a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -367,4 +377,12 @@ test("a diskless Primary's second crash does not make it forget that a disk has 
   expect(trace.filter((line) => line.includes('after the crash'))).toEqual([
     expect.stringContaining('each disk with its data was attached anew'),
   ]);
+});
+
+test('no node is promoted on the data of a hanging disk that could not yet say that it is Consistent', () => {
+  const steps = `manager b; load seed=154 writers=8 burst=0 later=2 think=100 eager=0.2 flushes=0.15 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1024;
+    slow-disk b 91,; slow-disk c 20,; wait; resize-clean a, until c: conn(; hang c; hang a; wait, 61000 ms; mend c,; slow-disk c 36,; write,; mend a,; slow-disk a 5.9,`;
+  const history = parseHistory([...(layouts.get('three-disks-linstor') ?? []), steps].join('; '));
+  // The outage is that of the two hanging disks. A cluster that does not heal would be the worse finding.
+  expect(playHistory(history)).toBe('b does not serve although a majority is well and connected');
 });

@@ -27,6 +27,7 @@ import { verifyTargetOf } from '../verify/verify-run';
 import { knowsBadBlocks } from './ask-peer';
 import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
 import { type DeviceChange } from '../../model/state-change';
+import { isTakenForUpToDate } from '../../facts/data-trust';
 
 /** `copy` and `target-copy`: P_COPY_REQUEST. */
 export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'resync' | 'verify';
@@ -115,10 +116,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
    * Or it would take them for current, until our state has reached it.
    */
   private get mayBeTooOld(): boolean {
-    const { device, announced } = this.peerDevice;
-    const isUntold = device.now.disk === DiskState.Outdated && announced.disk === DiskState.UpToDate;
-    const isEarly = device.now.disk >= DiskState.Outdated && this.primaryAhead !== undefined;
-    return this.block.purpose === 'resync' && (isUntold || isEarly);
+    const { peerDevice, block } = this;
+    if (block.purpose !== 'resync' || peerDevice.device.now.disk < DiskState.Outdated) return false;
+    return isTakenForUpToDate(peerDevice) || this.primaryAhead !== undefined;
   }
   private mayServe({ bitmap }: BackingDevice): boolean {
     const { device, now, bitmapSlot } = this.peerDevice;

@@ -11,7 +11,7 @@ import { noteWriteAdmitted } from '../../uuid/last-writes';
 import { wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
 import { answer, releaseExtents } from './complete-write';
-import { giveUpRetained } from './retained-data';
+import { giveUpRetained, resendLaterWrites } from './retained-data';
 import { localDone, submit } from './submit-write';
 
 /** A write needs at least one UpToDate disk, ours or a peer's. */
@@ -122,6 +122,7 @@ export function resendRetained(device: Device): void {
 /** A write stays in the list until an older one to the same sectors has completed: that one may have to be resent once more. */
 function resendInOrder(device: Device): void {
   const { toResend, intervals, conflicts } = device.io;
+  resendLaterWrites(device);
   const again = toResend.splice(0).sort((one, two) => one.firstDagtag - two.firstDagtag);
   let sent = 0;
   for (const request of again) {

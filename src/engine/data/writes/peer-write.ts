@@ -57,8 +57,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   private readonly life = this.peerDevice.connection.io.life;
   /** The UUID at the write's arrival. Its peer ack may come after the next current UUID. */
   private readonly uuid = presentBasis(this.peerDevice.device);
-  /** The device's count of resync writes when this write arrived. */
-  private readonly resyncWrites = this.peerDevice.device.io.resyncWrites;
+  /** The device's count when this write arrived. */
+  private readonly resyncMarks = this.peerDevice.device.io.resyncMarks;
   /** Keeps the receive buffer with the data from being reused. */
   private retained: Retained | undefined;
 
@@ -246,8 +246,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
         bitmap.setRange(slot, sector, sectors);
         tellSyncTarget(this, nodeId);
       } else if (this.stage !== 'failed') {
-        // A resync may have replaced these blocks since, with data that the node lacks.
-        if (this.resyncWrites === device.io.resyncWrites) clearByReport(bitmap, slot, peerDevice, this);
+        // A resync may have replaced these blocks since, or be about to bring a later write.
+        if (this.resyncMarks === device.io.resyncMarks) clearByReport(bitmap, slot, peerDevice, this);
         noteHeldBlocks(device, nodeId, this.uuid);
       }
     }

@@ -86,8 +86,23 @@ export function reviewHeldForUuid(device: Device): boolean {
   const { io } = device;
   if (!awaitsNewUuid(device)) dropUpTo(device, 0);
   if (io.heldForUuid.length === 0 || device.hasData) return false;
-  io.heldForUuid.splice(0).forEach(retainForResend);
+  resendHeld(device);
   return true;
+}
+function resendHeld({ io, resource }: Device): void {
+  for (const held of io.heldForUuid.splice(0)) {
+    if (canResend(held)) retainForResend(held);
+    else resource.io.retainedBytes -= held.data.length;
+  }
+}
+
+/** The writes that are about to be resent could overwrite later ones, so those follow them, whichever disks have them. */
+export function resendLaterWrites(device: Device): void {
+  const first = device.io.toResend.reduce((least, { firstDagtag }) => Math.min(least, firstDagtag), Infinity);
+  resendHeld(device);
+  for (let request = device.resource.io.logHead; request; request = request.next)
+    if (request.device === device && request.completed && request.firstDagtag > first)
+      retainForResend(request);
 }
 
 /** The write is being resent to the peer that had it; new requests wait until it is durable. */
