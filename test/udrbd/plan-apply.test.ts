@@ -139,3 +139,17 @@ test('a sparse file that is larger than its file system is warned of', () => {
     undefined,
   ]);
 });
+
+test('one of two disks is not replaced under a Primary that needs both copies', () => {
+  const tiebreaker = node.slice(2);
+  const two = newCluster(
+    { ...nothing, name: 'r0', node: node.slice(0, 2), tiebreaker, disk: ['/d'] },
+    numbers,
+    '/etc',
+  );
+  const others = { b: { ...good, changesDisk: true }, c: { ...good, isUpToDate: false, hasData: false } };
+  expect(order(two, { a: primary, ...others })).toContain('set-up b');
+  expect(() => order(two, { a: { ...primary, redundancy: 2 }, ...others })).toThrow(
+    /would lose quorum.*quorum-minimum-redundancy is 2/,
+  );
+});

@@ -57,12 +57,13 @@ export const hasVotes = (quorum: QuorumSetting, { voters, present }: Tally): boo
 
 /**
  * Whether a Primary keeps `quorum majority` however the missing nodes have left, and whatever state the other disks are in. With more than
- * two disks, `quorum-minimum-redundancy majority` is assumed, and no tiebreaker is relied on.
+ * two disks, `quorum-minimum-redundancy` is taken to be `majority` at least, and no tiebreaker is relied on.
  */
 export function surelyKeepsQuorum(
-  all: { readonly nodes: number; readonly disks: number },
+  all: { readonly nodes: number; readonly disks: number; readonly redundancy?: QuorumSetting | undefined },
   remaining: { readonly nodes: number; readonly copies: number },
 ): boolean {
+  if (remaining.copies < votesNeeded(all.redundancy ?? 'off', all.disks)) return false;
   if (all.disks > 2) return remaining.copies >= votesNeeded('majority', all.disks);
   return remaining.copies > 0 && remaining.nodes >= votesNeeded('majority', all.nodes);
 }

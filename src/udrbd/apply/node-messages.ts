@@ -1,4 +1,5 @@
 /** What `apply` and `remove` ask of `udrbd node` on each machine, as JSON on its standard input, and the answer. */
+import { type QuorumSetting } from '../../control/contract/quorum';
 import { type Hold } from '../../control/pacemaker/cib';
 
 /** Changes when a release cannot work with the messages of another. */
@@ -105,6 +106,8 @@ export interface Survey {
   readonly changesDisk?: boolean;
   /** Of the running device. */
   readonly deviceBytes?: number;
+  /** The `quorum-minimum-redundancy` that is in effect. */
+  readonly redundancy?: QuorumSetting | undefined;
   /** How large a device its disk holds once it is set up, and once its file has the new size. */
   readonly room?: { readonly now: number; readonly grown: number } | undefined;
   readonly fileSystem?: MountedFileSystem | undefined;

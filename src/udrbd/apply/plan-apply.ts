@@ -129,9 +129,14 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
       ? []
       : ` ${cluster.name} is ${isUp ? 'not UpToDate' : 'down'} on ${name}.`,
   );
-  if (!surelyKeepsQuorum({ nodes: votes, disks }, remaining))
+  const { redundancy } = primary;
+  const option =
+    typeof redundancy === 'number' || redundancy === 'all'
+      ? ` Its quorum-minimum-redundancy is ${redundancy}.`
+      : '';
+  if (!surelyKeepsQuorum({ nodes: votes, disks, redundancy }, remaining))
     refuse(
-      `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.${absent.join('')}`,
+      `${primary.name} would lose quorum: during this change only ${good} of ${disks} disks are UpToDate, and ${staying.length} of ${votes} nodes are up. Bring the others back first, or change one node at a time.${option}${absent.join('')}`,
     );
 }
 

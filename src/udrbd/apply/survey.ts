@@ -148,6 +148,7 @@ export async function survey(joining: Joining): Promise<Survey> {
     renamed: renamedPeers(joining, setUp),
     changesDisk: disk.steps.includes('detach'),
     deviceBytes: state?.hasGoodData === true ? state.bytes : 0,
+    redundancy: state?.redundancy,
     room: roomOf(joining, disk),
     fileSystem: state?.isPrimary === true ? mountedFileSystem(joining, state.backingDevice) : undefined,
     seesPrimary: state !== undefined && hasPrimary(state),

@@ -1,4 +1,5 @@
 /** What the daemon of this node says of the resource, as far as `join` cares. */
+import { type QuorumSetting } from '../../control/contract/quorum';
 import { type ConnectionSnapshot, fromHex64, type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { sharedConnections } from '../../drbdsetup/connections';
@@ -40,6 +41,7 @@ export interface ResourceState {
   /** Some disk within reach is UpToDate. */
   readonly hasGoodData: boolean;
   readonly usesQuorum: boolean;
+  readonly redundancy?: QuorumSetting | undefined;
   /** No node out of reach can be Primary, or this one is already. */
   readonly mayWrite: boolean;
   readonly bytes: number;
@@ -90,6 +92,7 @@ function stateOf({ nodeId, info, options, devices: [device], connections }: Reso
     disk,
     hasGoodData: [disk, ...peers.map((peer) => peer.disk)].includes(DiskState.UpToDate),
     usesQuorum,
+    redundancy: usesQuorum ? options['quorum-minimum-redundancy'] : undefined,
     mayWrite: usesQuorum
       ? device?.info.hasQuorum === true
       : isPrimary || peers.every(({ isConnected }) => isConnected),
