@@ -1,4 +1,5 @@
 /** Slots of the bitmap for the configured peers (engine.md 9.1, 9.7). */
+import { StateCode } from '../../control/contract/codes';
 import { type ControlReply } from '../../control/contract/requests';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { lookUpBitmapSlot } from '../model/device-disk';
@@ -6,7 +7,10 @@ import { unusedBitmapIndex } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { countFromDayZero } from '../uuid/day-zero';
-import { invalid } from './answer';
+import { invalid, refuse } from './answer';
+
+/** The bitmap that is being loaded would replace the bits that a slot gets when it is freed or taken. */
+export const STILL_ATTACHING = refuse(StateCode.InTransientState, 'A disk is still being attached.');
 
 /** The disk option `bitmap no`. udrbd keeps the bitmap anyway, so the option has no effect on a disk that has peers. */
 export const goesWithoutBitmap = ({ diskOptions, resource }: Device): boolean =>

@@ -1,5 +1,5 @@
 /** Graceful and forced disconnects (engine.md 6.2). */
-import { ErrorCode, StateCode } from '../../control/contract/codes';
+import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
@@ -16,16 +16,18 @@ import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { atMostOutdated } from '../twopc/remote-edit';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
 import { cancelPostponedConnect } from './connect';
+import { destroyConnection } from './object-tree';
 
 export interface DisconnectOptions {
   readonly force: boolean;
   /** The Secondary side becomes Outdated even without fencing or quorum, and the caller holds back this host's I/O. */
   readonly forReload?: boolean;
+  readonly forDeletion?: boolean;
   readonly tag: string;
 }
 /** Milliseconds that a successful disconnect waits for StandAlone. */
 const STAND_ALONE_PATIENCE = 1000;
-/** The same for `del-peer`, which cannot delete the connection before it is StandAlone. */
+/** The same for `del-peer` and `down`, which cannot delete the connection before it is StandAlone. */
 const DELETION_PATIENCE = 60_000;
 /** Milliseconds that a Primary waits for the UUID that it has to leave the peer with. */
 const UUID_PATIENCE = 10_000;
@@ -50,6 +52,15 @@ export function disconnect(connection: Connection, options: DisconnectOptions, d
       else done(StateCode.InTransientState, ['The new current UUID is not stored yet: does the disk hang?']);
     },
   );
+}
+
+export function deletePeer(connection: Connection, options: DisconnectOptions, done: ChangeDone): void {
+  disconnect(connection, { ...options, forDeletion: true }, (code, infoTexts) => {
+    if (!isSuccess(code)) return done(code, infoTexts);
+    if (connection.now.cstate !== ConnectionState.StandAlone) return done(StateCode.InTransientState, []);
+    destroyConnection(connection);
+    done(code, infoTexts);
+  });
 }
 
 function setDisconnecting(connection: Connection, tag: string): number {
@@ -128,7 +139,7 @@ function tryDisconnect(
 
 function finish(
   connection: Connection,
-  { tag }: DisconnectOptions,
+  { forDeletion = false }: DisconnectOptions,
   code: number,
   infoTexts: readonly string[],
   done: ChangeDone,
@@ -137,7 +148,7 @@ function finish(
   if (code < StateCode.Success) return done(code, infoTexts);
   const { resource } = connection;
   const isDone = (): boolean => connection.now.cstate === ConnectionState.StandAlone;
-  const patience = tag === 'del-peer' ? DELETION_PATIENCE : STAND_ALONE_PATIENCE;
+  const patience = forDeletion ? DELETION_PATIENCE : STAND_ALONE_PATIENCE;
   whenStateOrAfter(resource, patience, isDone, () =>
     afterDeferred(resource, () => done(ErrorCode.NoError, infoTexts)),
   );

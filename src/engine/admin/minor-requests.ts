@@ -14,6 +14,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
+import { limitText, peerWith84, volumeLimit } from '../drbd84/limits';
 import { isConnected } from '../facts/derived';
 import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeOptionsOfDisk } from '../model/device-disk';
@@ -36,15 +37,12 @@ const MAX_VOLUME = 65534;
 export function newMinor(resource: Resource, request: NewMinor, answer: Answer): void {
   const { host } = resource;
   const { minor, volume } = request;
-  if (minor < 0 || minor > MAX_MINOR) {
-    return answer(invalid('requested minor out of range'));
-  }
-  if (volume < 0 || volume > MAX_VOLUME) {
-    return answer(invalid('requested volume id out of range'));
-  }
-  if (host.minors.has(minor) || resource.volume(volume)) {
-    return answer(refuse(ErrorCode.MinorOrVolumeExists));
-  }
+  if (minor < 0 || minor > MAX_MINOR) return answer(invalid('requested minor out of range'));
+  if (volume < 0 || volume > MAX_VOLUME) return answer(invalid('requested volume id out of range'));
+  if (host.minors.has(minor) || resource.volume(volume)) return answer(refuse(ErrorCode.MinorOrVolumeExists));
+  const peer = peerWith84(resource);
+  const limit = peer && volumeLimit(peer, volume);
+  if (limit !== undefined) return answer(invalid(limitText(limit)));
   const refused = deviceOptionRefusal(request.options);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
   host.deviceAppeared(createDevice(resource, minor, volume, deviceOptions(request.options)));

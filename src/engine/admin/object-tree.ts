@@ -36,6 +36,7 @@ export function createDevice(resource: Resource, minor: number, vnr: number, opt
 }
 export function destroyDevice(device: Device): void {
   const { resource } = device;
+  if (device.unregistered) return;
   resource.host.deviceGone(device);
   resource.host.notices.deviceDestroyed(device);
   remove(resource.devices, device);
@@ -60,6 +61,7 @@ export function createConnection(
 }
 export function destroyConnection(connection: Connection): void {
   const { resource } = connection;
+  if (!resource.connections.includes(connection)) return;
   releaseRetainedWrites(connection);
   for (const path of [...connection.paths]) destroyPath(connection, path);
   resource.host.notices.connectionDestroyed(connection);

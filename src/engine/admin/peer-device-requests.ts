@@ -27,7 +27,7 @@ import { agreeOnResync } from '../twopc/agree-on-resync';
 import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
 import { type Answer, invalid, OK, refuse } from './answer';
-import { allocateBitmapSlots } from './bitmap-slots';
+import { allocateBitmapSlots, STILL_ATTACHING } from './bitmap-slots';
 import { whenStored } from './stored-result';
 
 export function changePeerDeviceOptions(
@@ -53,6 +53,7 @@ function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Contr
   const { device, now } = peerDevice;
   const { backing } = device;
   if (options.bitmap === peerDevice.options.bitmap || backing === undefined) return undefined;
+  if (device.attaching) return STILL_ATTACHING;
   const slot = backing.superblock.peers[peerDevice.peerNodeId];
   if (!options.bitmap) {
     if (now.pdsk !== DiskState.Diskless && now.pdsk !== DiskState.DUnknown)

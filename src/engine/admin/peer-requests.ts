@@ -1,5 +1,5 @@
 /** Requests on connections and paths (engine.md 9.7). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { plainHost } from '../../control/contract/host-address';
 import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
 import {
@@ -24,9 +24,9 @@ import { givenNetOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { freeSlot } from '../uuid/day-zero';
 import { type Answer, invalid, OK, peerNodeIdRefusal, refuse, refuseWith } from './answer';
-import { goesWithoutBitmap } from './bitmap-slots';
-import { disconnect } from './disconnect';
-import { createConnection, createPath, destroyConnection, destroyPath } from './object-tree';
+import { goesWithoutBitmap, STILL_ATTACHING } from './bitmap-slots';
+import { deletePeer, disconnect } from './disconnect';
+import { createConnection, createPath, destroyPath } from './object-tree';
 import { whenStored } from './stored-result';
 
 function checkName(resource: Resource, name: string): ControlReply | undefined {
@@ -123,15 +123,10 @@ function checkRunning(connection: Connection, options: NetOptions): ControlReply
 }
 
 export function removePeer(connection: Connection, request: RemovePeer, answer: Answer): void {
-  const deleting = request.command === 'del-peer';
-  disconnect(connection, { force: request.force, tag: request.command }, (code, infoTexts) => {
-    if (!isSuccess(code)) return answer(refuse(code, ...infoTexts));
-    if (deleting && connection.now.cstate !== ConnectionState.StandAlone) {
-      return answer(refuse(StateCode.InTransientState));
-    }
-    if (deleting) destroyConnection(connection);
-    answer(OK);
-  });
+  const remove = request.command === 'del-peer' ? deletePeer : disconnect;
+  remove(connection, { force: request.force, tag: request.command }, (code, infoTexts) =>
+    answer(isSuccess(code) ? OK : refuse(code, ...infoTexts)),
+  );
 }
 
 const same = (a: SocketAddress, b: SocketAddress): boolean =>
@@ -177,9 +172,7 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
   if (request.peerNodeId < 0 || request.peerNodeId >= MAX_NODES)
     return answer(refuse(ErrorCode.InvalidPeerNodeId));
-  // The bitmap that is being loaded would replace the bits that a freed slot gets.
-  if (resource.devices.some(({ attaching }) => attaching))
-    return answer(refuse(StateCode.InTransientState, 'A disk is still being attached.'));
+  if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
     if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;

@@ -20,7 +20,7 @@ import { noteWhyPrimary, setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, invalid, OK, refuse } from './answer';
 import { detach } from './detach';
-import { disconnect } from './disconnect';
+import { deletePeer } from './disconnect';
 import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
 
 export function newResource(host: HostState, request: NewResource, answer: Answer): void {
@@ -57,10 +57,11 @@ export function changeResourceOptions(
 export function renameResource(resource: Resource, request: RenameResource, answer: Answer): void {
   const { host } = resource;
   const { newName } = request;
-  if (host.resources.has(newName)) {
-    const text = `Cannot rename to ${newName}: a resource with that name already exists\n`;
-    return answer(refuse(ErrorCode.AlreadyExists, text));
-  }
+  // DRBD adds this text to every refusal (drbdsetup.md 12).
+  const text = `Cannot rename to ${newName}: a resource with that name already exists\n`;
+  const refused = resourceNameRefusal(newName);
+  if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? '', text));
+  if (host.resources.has(newName)) return answer(refuse(ErrorCode.AlreadyExists, text));
   host.notices.resourceRenamed(resource, newName);
   host.resources.delete(resource.name);
   resource.name = newName;
@@ -81,12 +82,12 @@ export function setRoleRequest(resource: Resource, request: SetRole, answer: Ans
 }
 
 /** Demote, disconnect and delete every peer, detach and delete every minor, delete the resource. */
-export function down(resource: Resource, _request: Down, answer: Answer): void {
+export function down(resource: Resource, _request: Down, answer: Answer, leave = deletePeer): void {
   if (resource.downInProgress) return answer(refuse(ErrorCode.ResourceInUse, 'already going down'));
   resource.downInProgress = true;
   setRole(resource, Role.Secondary, { force: false, tag: 'down' }, (code, infoTexts) => {
     if (!isSuccess(code)) return giveUpDown(resource, code, [...infoTexts, 'failed to demote'], answer);
-    disconnectAll(resource, answer);
+    disconnectAll(resource, leave, answer);
   });
 }
 function giveUpDown(resource: Resource, code: number, infoTexts: readonly string[], answer: Answer): void {
@@ -97,15 +98,15 @@ function giveUpDown(resource: Resource, code: number, infoTexts: readonly string
 const isPrimaryWithoutDisk = ({ now, peerDevices }: Connection): boolean =>
   now.peerRole === Role.Primary && peerDevices.some((peer) => isDetached(peer.now.pdsk));
 
-function disconnectAll(resource: Resource, answer: Answer): void {
+function disconnectAll(resource: Resource, leave: typeof deletePeer, answer: Answer): void {
   const connection = resource.connections.find(isPrimaryWithoutDisk) ?? resource.connections[0];
   if (connection === undefined) return detachAll(resource, 0, answer);
   const remove = (): void => {
     destroyConnection(connection);
-    disconnectAll(resource, answer);
+    disconnectAll(resource, leave, answer);
   };
   if (connection.now.cstate === ConnectionState.StandAlone) return remove();
-  disconnect(connection, { force: false, tag: 'down' }, (code, infoTexts) => {
+  leave(connection, { force: false, tag: 'down' }, (code, infoTexts) => {
     if (isSuccess(code)) return remove();
     giveUpDown(resource, code, infoTexts, answer);
   });

@@ -1,7 +1,8 @@
 /** suspend-io (engine.md 10.6): when it returns, a snapshot of the backing disks holds all that was written. */
+import { ErrorCode } from '../../control/contract/codes';
 import { type SuspendIo } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
-import { handleFlushError } from '../data/disk/disk-errors';
+import { flushUnsupported, handleFlushError } from '../data/disk/disk-errors';
 import { writesGoOn } from '../data/writes/drain-writes';
 import { hasIncompleteWrites } from '../data/writes/lost-peer-writes';
 import { DiskBatch } from '../disk/disk-batch';
@@ -12,6 +13,7 @@ import { type Answer, refuse } from './answer';
 
 /** Milliseconds between two checks whether I/O has drained. */
 const DRAIN_LOOK = 5;
+const NOT_FLUSHED = refuse(ErrorCode.MetaIo, 'I/O is suspended, but a disk could not be flushed.');
 
 export function suspendIo(device: Device, request: SuspendIo, answer: Answer): void {
   const { resource } = device;
@@ -19,7 +21,9 @@ export function suspendIo(device: Device, request: SuspendIo, answer: Answer): v
     resource.next.suspUser = true;
   });
   const flushAll = (): void => {
-    const batch = new DiskBatch(() => answer(refuse(code)));
+    const batch = new DiskBatch((error) =>
+      answer(error === 0 || flushUnsupported(error) ? refuse(code) : NOT_FLUSHED),
+    );
     for (const device of resource.devices) flushDisks(device, batch.add());
     batch.started();
   };

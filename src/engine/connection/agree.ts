@@ -15,9 +15,13 @@ import { capabilitiesOf, OFFER } from '../capabilities';
 import { followPeersDryRun } from '../model/connect-options';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
+import { type HandlerResult } from '../model/packet-handler';
+import { peerFault } from '../model/peer-fault';
 import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
+import { integrityDigest } from '../send/packet-sender';
+import { plainName } from './plain-name';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
 type AgreeStep = 'go-on' | 'give-up' | 'retry';
@@ -222,13 +226,22 @@ export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'
   const mismatch = firstMismatch(connection, packet);
   if (mismatch !== undefined)
     return refuse(connection, { kind: 'setting', option: mismatch }, `incompatible ${mismatch} settings`);
+  connection.link.peerIntegrityAlg = packet.integrityAlg;
   forgetRefusal(connection);
   return 'go-on';
 }
 
 /** The peer changed its settings while connected: they hold for both (wire-protocol.md 7.3). */
-export function onProtocolUpdate(connection: Connection, packet: PacketOf<'P_PROTOCOL_UPDATE'>): void {
+export function onProtocolUpdate(
+  connection: Connection,
+  packet: PacketOf<'P_PROTOCOL_UPDATE'>,
+): HandlerResult {
+  const name = plainName(packet.integrityAlg);
+  if (name !== '' && integrityDigest(connection, name) === undefined)
+    return peerFault(connection, 'wrong-digest', `peer data-integrity-alg ${name} not supported`);
+  connection.link.peerIntegrityAlg = name;
   const letters: readonly NetOptions['protocol'][] = ['A', 'B', 'C'];
   const protocol = letters[packet.protocol - 1] ?? connection.options.protocol;
   connection.options = { ...connection.options, protocol, allowTwoPrimaries: packet.twoPrimaries !== 0 };
+  return 'ok';
 }

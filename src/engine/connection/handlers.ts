@@ -100,7 +100,7 @@ function receiveReplication(peerDevice: PeerDevice, packet: PacketOf<'P_ENABLE_R
 
 const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_PROTOCOL', receiveProtocol),
-  onConnection('P_PROTOCOL_UPDATE', always(onProtocolUpdate)),
+  onConnection('P_PROTOCOL_UPDATE', onProtocolUpdate),
   onConnection('P_DISCONNECT', receiveDisconnect),
   onConnection('P_PING', always(onPing)),
   onConnection('P_PING_ACK', always(onPingAck)),

@@ -62,7 +62,7 @@ const badNumber = (on: PeerDevice, name: PacketName): PeerFault =>
 
 /** The data without their digest, or a fault if the digest is wrong or missing. `sector` is for the log; a read has none. */
 function checkedData(peerDevice: PeerDevice, tail: Uint8Array, sector?: number): Uint8Array | PeerFault {
-  const hash = integrityDigest(peerDevice.connection);
+  const hash = integrityDigest(peerDevice.connection, peerDevice.connection.link.peerIntegrityAlg);
   if (hash === undefined) return tail;
   const data = tail.subarray(hash.size);
   if (tail.length < hash.size) return peerFault(peerDevice, 'malformed', 'Invalid data reply size');

@@ -22,20 +22,18 @@ const QUORUM: Limit = {
 export const quorumLimit = ({ quorum }: ResourceOptions): Limit | undefined =>
   quorum === 'off' ? undefined : QUORUM;
 
+export const volumeLimit = ({ capabilities, agreedProtocol }: Connection, vnr: number): Limit | undefined =>
+  capabilities.hasVolumes || vnr === 0
+    ? undefined
+    : { text: `Protocol ${agreedProtocol} supports no volume but 0`, remedy: 'upgrade the peer' };
+
 /** Checks the limits once the protocol version has been agreed. */
-export function limitOnConnect({
-  resource,
-  capabilities,
-  dryRun,
-  agreedProtocol,
-}: Connection): Limit | undefined {
+export function limitOnConnect(connection: Connection): Limit | undefined {
+  const { resource, capabilities, dryRun } = connection;
   if (resource.connections.length > 1) return SECOND_PEER;
-  const remedy = 'upgrade the peer';
   if (dryRun && !capabilities.connectsTentatively)
-    return { text: '--dry-run is not supported by peer', remedy };
-  if (!capabilities.hasVolumes && resource.devices.some(({ vnr }) => vnr !== 0))
-    return { text: `Protocol ${agreedProtocol} supports no volume but 0`, remedy };
-  return quorumLimit(resource.options);
+    return { text: '--dry-run is not supported by peer', remedy: 'upgrade the peer' };
+  return volumeLimit(connection, resource.devices.at(-1)?.vnr ?? 0) ?? quorumLimit(resource.options);
 }
 
 /** The connection to a DRBD 8.4 peer, if its streams are up and the version is agreed. */

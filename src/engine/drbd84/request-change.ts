@@ -11,6 +11,7 @@ import { type HandlerResult } from '../model/packet-handler';
 import { peerFault } from '../model/peer-fault';
 import { type ChangeDone, type ClusterChange } from '../model/twopc-state';
 import { wakeStateWaiters } from '../model/waiters';
+import { isStoringUuid } from '../twopc/resource-view';
 import { sendState } from './announce';
 import { notePrimaryInUuid } from './connect';
 import { awaitAttachAnswer, offerResync } from './offer-resync';
@@ -35,6 +36,10 @@ export function requestChange(
   const peerDevice = connection.peerDevice(change.volume);
   const conn = changedField(word, 'conn');
   if (peerDevice !== undefined && peerDevice.now.repl > ReplicationState.Off) {
+    const offersResync = conn === ReplicationState.WFBitMapS || conn === ReplicationState.WFBitMapT;
+    // Both send our UUIDs.
+    if ((change.resize !== undefined || offersResync) && isStoringUuid(peerDevice.device))
+      return done(StateCode.ConcurrentStateChange, []);
     if (change.resize !== undefined) {
       if (change.resize.ddsFlags & DDS.NO_RESYNC && !connection.capabilities.growsWithoutResync)
         return done(ErrorCode.NeedProtocol93, []);
@@ -45,8 +50,7 @@ export function requestChange(
     const stopsEarly = conn === ReplicationState.VerifyS && peerDevice.io.verifyStop < peerDevice.device.size;
     if (stopsEarly && !connection.capabilities.reportsEndOfVerify)
       return done(StateCode.NotSupported, ['A verify with a stop sector needs protocol 101\n']);
-    if (conn === ReplicationState.WFBitMapS || conn === ReplicationState.WFBitMapT)
-      return done(offerResync(peerDevice, conn), []);
+    if (offersResync) return done(offerResync(peerDevice, conn), []);
     if (changedField(word, 'disk') === DiskState.Negotiating) awaitAttachAnswer(peerDevice);
   }
   const requests = requestsFor(connection, change, word);

@@ -43,6 +43,7 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   if (!isResize || device.now.disk < DiskState.Inconsistent) {
     const result = receiveFirstSizes(peerDevice, packet);
     if (result === 'ok' && isResize && packet.currentSize === 0) sendSizes(peerDevice, packet.ddsFlags);
+    onSizes?.(StateCode.IsDiskless);
     return result;
   }
   const { generation } = connection.link;

@@ -136,7 +136,7 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
   // Checks that the Primary is really gone: a reply to the ping means that only the others have lost it.
   requestPing(lost, () => {
-    if (lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
+    if (isOver() || lost.now.cstate !== ConnectionState.Connected) return awaitLoss();
     letPeerCompare(connection);
     resource.host.actions.resumeReading(connection);
   });

@@ -71,8 +71,9 @@ export class PeerLink {
   repeatedHandshakes = 0;
 
   /** From the peer's P_SYNC_PARAM89. */
-
   peerVerifyAlg = '';
+  /** Of the digests that the peer sends. It differs from ours once `net-options` has changed it on one side. */
+  peerIntegrityAlg = '';
 
   // keep-alive, engine.md 6.3
   /** The one ping in flight: a kernel may answer two with one P_PING_ACK. It answers the first so many `pingWaiters`. */

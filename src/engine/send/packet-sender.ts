@@ -63,8 +63,7 @@ export function sendPeerAck({ link, agreedProtocol }: Connection, mask: number, 
 }
 
 /** The digest of data-integrity-alg, if the connection uses one. */
-export function integrityDigest(connection: Connection): Digest | undefined {
-  const algorithm = connection.options.dataIntegrityAlg;
+export function integrityDigest(connection: Connection, algorithm: string): Digest | undefined {
   return algorithm === '' ? undefined : connection.resource.host.ports.digests.hash(algorithm);
 }
 
@@ -80,7 +79,7 @@ export function sendDataPacket(
   data: Uint8Array,
 ): void {
   const { connection } = peerDevice;
-  const digest = integrityDigest(connection)?.digest(data);
+  const digest = integrityDigest(connection, connection.options.dataIntegrityAlg)?.digest(data);
   const tail = data.length + (digest?.length ?? 0);
   const end = encodeDataHead(
     view,

@@ -14,7 +14,7 @@ export const isChangingUuid = (resource: Resource): boolean =>
   resource.devices.some((device) => isStoringUuid(device) || isAboutToCreateUuid(device));
 
 /** The disk may fail before the UUID is stored. A disk that we have given up may never respond, so its UUID no longer counts. */
-const isStoringUuid = (device: Device): boolean =>
+export const isStoringUuid = (device: Device): boolean =>
   hasUnstoredUuid(device) || (device.newUuid.isBeingStored && device.now.disk >= DiskState.Negotiating);
 
 /** A peer was lost with writes in flight, and a peer that connects now does not get them. */
