@@ -48,6 +48,10 @@ export function factsOf(host: () => Host): DeviceFacts {
   const device = (minor: number): Device | undefined => host().minors.get(minor);
   return {
     backing: (minor) => device(minor)?.backing?.dataDisk.path ?? '',
+    disks: (minor) => {
+      const backing = device(minor)?.backing;
+      return backing === undefined ? [] : [backing.dataDisk.path, backing.metaDisk.path];
+    },
     canDiscard: (minor, kind) => {
       const disk = device(minor)?.backing?.dataDisk.port;
       // A loop device's discards arrive as zeroing.

@@ -24,6 +24,8 @@ const MOST_NAMES = 64;
 export interface DeviceFacts {
   /** Path of the disk below, '' without one. */
   backing(minor: number): string;
+  /** Paths of the disks with its data and meta-data. */
+  disks(minor: number): readonly string[];
   canDiscard(minor: number, kind: 'discard' | 'punch'): boolean;
   ioSizes(minor: number): IoSizes | undefined;
   openCount(minor: number): number;

@@ -5,7 +5,8 @@
 import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { type ControlReply } from '../../control/contract/requests';
 import { errorMessage } from '../../control/program/system-error';
-import { inTime } from './in-time';
+import { isMapperSuspended } from '../disk/disk-geometry';
+import { inTime, SEARCH_PATIENCE } from './in-time';
 import { type KernelDevice } from './kernel-device';
 import { type DeviceContext, type ServedDevice } from './served-device';
 
@@ -79,13 +80,24 @@ export class SuspendAndFreeze {
     if (!isSuccess(reply.code) || open.length === 0) return reply;
     // Also what an earlier worker has frozen.
     const thawed = this.thaw(open);
-    const canWrite = open.every(({ device }) => this.context.facts.suspension(device.minor) === undefined);
-    const problem = canWrite ? await problemOf(thawed) : undefined;
+    if (open.some(({ device }) => this.context.facts.suspension(device.minor) !== undefined)) return reply;
+    // A thaw writes. LINSTOR resumes the LUKS or cache device below only after this command has succeeded.
+    const disk = await inTime(this.suspendedDisk(volumes), undefined, SEARCH_PATIENCE);
+    if (disk !== undefined) {
+      const note = `${disk} is suspended: writes and the thaw of a file system wait for 'dmsetup resume'.`;
+      return { ...reply, infoTexts: [...reply.infoTexts, note] };
+    }
+    const problem = await problemOf(thawed);
     return problem === undefined
       ? reply
       : failure(
           `I/O is resumed, but the file system of ${resource} is not thawed: ${problem}. Try 'fsfreeze --unfreeze'.`,
         );
+  }
+  private async suspendedDisk(volumes: readonly ServedDevice[]): Promise<string | undefined> {
+    for (const disk of new Set(volumes.flatMap(({ device }) => this.context.facts.disks(device.minor))))
+      if (await isMapperSuspended(disk)) return disk;
+    return undefined;
   }
 
   /** The state of its resource has changed, or it is gone. */

@@ -103,12 +103,31 @@ async function deviceGeometry(fd: number, folder: string): Promise<Geometry> {
 
 /** A volume with an external origin has a second device below, whose data a discard would bring back. */
 async function thinPoolBelow(folder: string): Promise<Geometry['thinPool']> {
-  const below = await fs.promises.readdir(`${folder}/slaves`).catch(() => []);
-  const uuids = await Promise.all(below.map((name) => attribute(`${folder}/slaves/${name}/dm/uuid`)));
+  const below = await devicesBelow(folder);
+  const uuids = await Promise.all(below.map((lower) => attribute(`${lower}/dm/uuid`)));
   const pool = uuids.find((uuid) => /^LVM-.*-tpool$/.test(uuid));
   if (pool === undefined) return undefined;
   const target = below.length === 1 ? await onlyTargetOf(pool) : undefined;
   return target?.[0] === 'thin-pool' && !target.includes('skip_block_zeroing') ? 'zeroing' : 'not-zeroing';
+}
+
+/** Whether `dmsetup suspend` holds up the I/O of this block device, or of one below it. */
+export async function isMapperSuspended(disk: string, sysfs = '/sys'): Promise<boolean> {
+  const stat = await fs.promises.stat(disk).catch(() => undefined);
+  if (stat === undefined) return false;
+  const { major, minor } = deviceNumbers(stat.isBlockDevice() ? stat.rdev : stat.dev);
+  return hasSuspendedLayer(`${sysfs}/dev/block/${major}:${minor}`);
+}
+async function hasSuspendedLayer(folder: string): Promise<boolean> {
+  if ((await attribute(`${folder}/dm/suspended`)) === '1') return true;
+  const below = await devicesBelow(folder);
+  return (await Promise.all(below.map(hasSuspendedLayer))).includes(true);
+}
+
+/** Their folders in sysfs. */
+async function devicesBelow(folder: string): Promise<string[]> {
+  const names = await fs.promises.readdir(`${folder}/slaves`).catch(() => []);
+  return names.map((name) => `${folder}/slaves/${name}`);
 }
 
 /** Empty if there is no such attribute, or no sysfs. */

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { deviceNumbers, geometryOf } from '../../../src/daemon/disk/disk-geometry';
+import { deviceNumbers, geometryOf, isMapperSuspended } from '../../../src/daemon/disk/disk-geometry';
 import { FileDisks } from '../../../src/daemon/disk/file-disks';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { Errno } from '../../../src/engine/ports';
@@ -110,4 +110,20 @@ describe('geometry', () => {
       expect(await poolWith('dm-3', 'LVM-def-real')).toBe('not-zeroing');
     },
   );
+});
+
+test('a disk counts as suspended if any device below it is', async () => {
+  const file = image(4096);
+  const { major, minor } = deviceNumbers(fs.statSync(file).dev);
+  const withState = (layer: string, suspended: number): Promise<boolean> => {
+    const dm = `${folder}/dev/block/${major}:${minor}/${layer}/dm`;
+    fs.mkdirSync(dm, { recursive: true });
+    fs.writeFileSync(`${dm}/suspended`, `${suspended}\n`);
+    return isMapperSuspended(file, folder);
+  };
+  expect(await isMapperSuspended(file, folder)).toBe(false);
+  expect(await withState('.', 1)).toBe(true);
+  expect(await withState('.', 0)).toBe(false);
+  expect(await withState('slaves/dm-1/slaves/dm-0', 1)).toBe(true);
+  expect(await isMapperSuspended(`${file}.deleted`, folder)).toBe(false);
 });
