@@ -44,6 +44,7 @@ const RELEASE_ONLY = [
   'test/slow/rehearsed-layouts',
   'test/stock-kernels/linux-',
   'test/stock-kernels/io-sizes',
+  'test/stock-kernels/volume-life',
 ];
 
 function leftOut() {

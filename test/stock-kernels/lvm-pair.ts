@@ -38,7 +38,7 @@ const hostSection = (host: HostName, id: number, volumes: readonly Volume[], por
 const resource = (name: string, volumes: readonly Volume[], port: number): string =>
   `resource ${name} { ${HOSTS.map((host, id) => hostSection(host, id, volumes, port)).join('\n')} }`;
 
-const PATIENT = `global { usage-count no; cmd-timeout-short 600; cmd-timeout-medium 600; }
+export const PATIENT = `global { usage-count no; cmd-timeout-short 600; cmd-timeout-medium 600; }
 common {
   options { twopc-timeout 600; }
   net { verify-alg md5; ping-timeout 300; timeout 600; ping-int 120; connect-int 61; socket-check-timeout 1; ko-count 0; }
