@@ -20,7 +20,7 @@ function seedOfEngine() {
   return hash.digest().readUInt32BE(0);
 }
 
-const options = ['--data-only', '--histories', HISTORIES, '--seed', seedOfEngine(), ...LAYOUTS].map(String);
+const options = ['--histories', HISTORIES, '--seed', seedOfEngine(), ...LAYOUTS].map(String);
 const node = ['--no-turbo-inlining', '--max-semi-space-size=64', path.join(root, 'dist/search.cjs')];
 const { status } = spawnSync(process.execPath, [...node, ...options, ...process.argv.slice(2)], {
   stdio: 'inherit',

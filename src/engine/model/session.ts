@@ -74,6 +74,8 @@ export class Session {
 
   // --- comparisons while connected
   attachAnswer: AttachAnswer | undefined;
+  /** Our position in the write stream when the peer last reported a disk again. Earlier writes were refused by the former one. */
+  attachedAt = -1;
   /** The peer's next P_STATE makes us compare UUIDs. */
   considerResync = false;
   /** Both sides have started a full sync, and the peer's states may still be from before that. */

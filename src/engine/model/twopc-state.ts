@@ -43,6 +43,8 @@ export function mergePrimaries(outcome: ClusterOutcome, reply: Reply, isResize: 
 
 /** Per resource: the two-phase commit in progress, and the voluntary changes that wait their turn. */
 export class ResourceTwopc {
+  /** Promotions of other nodes to which we agreed, and whose verdict we never got. */
+  missedPromotions = 0;
   local: LocalTransaction | undefined;
   remote: RemoteTransaction | undefined;
   /** Voluntary changes, first in first out: one at a time (engine.md 2.1 SERIALIZE). */

@@ -46,6 +46,7 @@ export class SameData {
   /** Why the data may have changed. */
   doubt: string | undefined;
   private seen: Resource | undefined;
+  private missedPromotions: number | undefined;
   /** For each minor whose users saw the data of the local disk: that disk's UUID and write count right after the attach. */
   private readonly attached = new Map<number, { readonly uuid: bigint; readonly written: number }>();
   /** The peers' disks that were attached anew, by `diskKey`. A restarted peer says so only in its first handshake. */
@@ -91,6 +92,9 @@ export class SameData {
     if (this.seen !== undefined && resource !== this.seen) this.doubt ??= 'it was taken down';
     if (resource === undefined) return;
     this.seen = resource;
+    this.missedPromotions ??= resource.twopc.missedPromotions;
+    if (resource.twopc.missedPromotions > this.missedPromotions)
+      this.doubt ??= 'a peer may have been promoted meanwhile';
     for (const { now, name, refusal } of resource.connections) {
       if (now.peerRole === Role.Primary) this.doubt ??= `${name || 'a peer'} was promoted meanwhile`;
       if (refusal?.kind === 'split-brain' || refusal?.kind === 'unrelated-data')

@@ -37,7 +37,7 @@ import { beginHandshake, endSession } from './exchange';
 import { noteLeftOut, noteVoteGiven } from './keep-votes';
 import { editRemoteChange } from './remote-edit';
 import { commitAgreedSize, lookAtDisks, prepareResize } from './remote-resize';
-import { validate } from './remote-vote';
+import { isFarPromotion, validate } from './remote-vote';
 import { isChangingUuid, resourceHasAccessibleData } from './resource-view';
 import { assumeOutdated, hasNoDiskToOutdate, restoreUpToDate, storesOutdated } from './store-outdated';
 import { sendSizes } from '../send/announce';
@@ -380,6 +380,7 @@ function dropRemote(remote: RemoteTransaction): void {
     if (remote.isConnect)
       countAsVoters(remote.resource, remote.affected.peerDevices.filter(mayBeRaisedByConnect));
   }
+  if (remote.answered === 'P_TWOPC_YES' && isFarPromotion(remote)) remote.resource.twopc.missedPromotions++;
   endRemote(remote);
   if (remote.isConnect) endSession(remote.affected);
 }

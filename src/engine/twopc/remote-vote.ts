@@ -68,7 +68,7 @@ function countsOnFormerState(remote: RemoteTransaction): boolean {
   return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
 
-const isFarPromotion = (remote: RemoteTransaction): boolean =>
+export const isFarPromotion = (remote: RemoteTransaction): boolean =>
   changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
 
 function checkFarPromotion({ now, connections, devices }: Resource): StateCode {

@@ -349,6 +349,7 @@ test.each([
     'tiebreaker-linstor',
     'manager b; slow-disk b 0.16,; fail a writes; mend a,; wait, until a: -> UpToDate; replace a',
   ],
+  ['two-disks-client-io-error', 'lag b c 31 data,; crash a,; crash c, 250 ms; write,; crash b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -385,4 +386,11 @@ test('no node is promoted on the data of a hanging disk that could not yet say t
   const history = parseHistory([...(layouts.get('three-disks-linstor') ?? []), steps].join('; '));
   // The outage is that of the two hanging disks. A cluster that does not heal would be the worse finding.
   expect(playHistory(history)).toBe('b does not serve although a majority is well and connected');
+});
+
+test('a P_NEG_ACK that arrives after its disk was attached again does not keep the device open for ever', () => {
+  const steps = 'luck 51084; lag b c 44 control,; detach a, 5500 ms; force-detach b, until packet 2; mend b';
+  const history = parseHistory([...(layouts.get('two-disks-client-io-error') ?? []), steps].join('; '));
+  // No disk was left for that write.
+  expect(playHistory(history)).toBe('c gets an I/O error because of an operation');
 });

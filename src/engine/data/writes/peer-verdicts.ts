@@ -22,7 +22,7 @@ export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verd
   if (verdict === 'failed') {
     if ((request.okMask & bit) !== 0) peerLostWrite(connection, request);
     request.doubt(bit);
-    noteRefusedWrite(peerDevice, request);
+    if (request.dagtag > peerDevice.session.attachedAt) noteRefusedWrite(peerDevice, request);
     const slot = peerDevice.bitmapSlot;
     if (slot >= 0) request.device.backing?.bitmap.setRange(slot, request.sector, request.sectors);
   } else request.noteTaken(bit, peerDevice.now.pdsk === DiskState.UpToDate, verdict === 'in-sync');

@@ -53,6 +53,7 @@ const startsAfresh = (peer: PeerDevice): boolean =>
 export function noteAttachedDisk({ peerDevice, old, new: now }: PeerDeviceChange): void {
   const { device, peerNodeId } = peerDevice;
   if (!isDetached(old.pdsk) || isDetached(now.pdsk)) return;
+  peerDevice.session.attachedAt = device.resource.dagtag;
   for (let request = device.resource.io.logHead; request; request = request.next)
     if (request.device === device && (request.barrierMask & bitOf(peerNodeId)) === 0)
       request.doubt(bitOf(peerNodeId));
