@@ -31,6 +31,7 @@ import {
   target,
 } from './strategy';
 import { applyPolicies } from './sync-policies';
+import { sameUuid } from '../model/lineage';
 
 /** `retry` and `disconnect` end the connect attempt; a replication state goes on with it. */
 export type HandshakeResult = ReplicationState | 'retry' | 'disconnect';
@@ -148,6 +149,10 @@ function divergesByMissedUuids(
   if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.usesQuorum;
   if (isSaid(UUID_FLAG.SYNC_TARGET)) return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
+  // One of the two has withdrawn the other's UUID, and the next resync or promotion gives it a later one.
+  const isFormer = (one: ComparedNode, other: ComparedNode): boolean =>
+    other.history.some((uuid) => sameUuid(uuid, one.current));
+  if (usesQuorum && rule === 'history-both' && isFormer(self, peer) && isFormer(peer, self)) return !attach;
   const isStable = (self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n;
   if (attach || isStable || rule !== 'history-both') return false;
   return isSaid(UUID_FLAG.INCONSISTENT) || (usesQuorum && isSplitBrain(strategy));

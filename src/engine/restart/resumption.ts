@@ -100,7 +100,12 @@ export class Resumption {
     const { resource, data } = this;
     this.look();
     if (resource === undefined) return done();
-    for (const device of resource.devices) if (device.backing === undefined) data.doWithout(device);
+    for (const device of resource.devices) {
+      if (device.backing !== undefined || !data.isOnOwnDisk(device) || data.doWithout(device)) continue;
+      // A reload has flushed the disk.
+      if (this.after === 'crash' && this.wasPrimary)
+        data.giveUp(`the disk of minor ${device.minor} has failed, and may lack unflushed writes`);
+    }
     recallVotes(resource, this.record);
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
     if (!this.wasPrimary || data.doubt !== undefined) return done();

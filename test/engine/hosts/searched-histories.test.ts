@@ -350,6 +350,10 @@ test.each([
     'manager b; slow-disk b 0.16,; fail a writes; mend a,; wait, until a: -> UpToDate; replace a',
   ],
   ['two-disks-client-io-error', 'lag b c 31 data,; crash a,; crash c, 250 ms; write,; crash b'],
+  [
+    'tiebreaker',
+    'manager b; load later=2 flushes=0.4 fua=0.1 blocks=4 sectors=12; isolate b; heal a b,; crash a, until change 2; refuse-writes a; mend a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -393,4 +397,12 @@ test('a P_NEG_ACK that arrives after its disk was attached again does not keep t
   const history = parseHistory([...(layouts.get('two-disks-client-io-error') ?? []), steps].join('; '));
   // No disk was left for that write.
   expect(playHistory(history)).toBe('c gets an I/O error because of an operation');
+});
+
+test('a UUID that one node has withdrawn and another has taken is no unrelated data', () => {
+  const steps = `load later=2 think=100 flushes=0.03 sectors=12 scatter=0.3; idle, until packet 4; wait, 2 ms;
+    busy, until packet 1; wait, 0.033 ms; crash b,; crash a`;
+  const history = parseHistory([...(layouts.get('five-disks-io-error') ?? []), steps].join('; '));
+  // The crashed Primary cannot resume, but the cluster heals.
+  expect(playHistory(history)).toBe('a gets an I/O error although a majority is well and connected');
 });
