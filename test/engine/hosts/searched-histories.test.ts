@@ -384,25 +384,32 @@ test("a diskless Primary's second crash does not make it forget that a disk has 
   ]);
 });
 
-test('no node is promoted on the data of a hanging disk that could not yet say that it is Consistent', () => {
-  const steps = `manager b; load seed=154 writers=8 burst=0 later=2 think=100 eager=0.2 flushes=0.15 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1024;
-    slow-disk b 91,; slow-disk c 20,; wait; resize-clean a, until c: conn(; hang c; hang a; wait, 61000 ms; mend c,; slow-disk c 36,; write,; mend a,; slow-disk a 5.9,`;
-  const history = parseHistory([...(layouts.get('three-disks-linstor') ?? []), steps].join('; '));
-  // The outage is that of the two hanging disks. A cluster that does not heal would be the worse finding.
-  expect(playHistory(history)).toBe('b does not serve although a majority is well and connected');
-});
-
-test('a P_NEG_ACK that arrives after its disk was attached again does not keep the device open for ever', () => {
-  const steps = 'luck 51084; lag b c 44 control,; detach a, 5500 ms; force-detach b, until packet 2; mend b';
-  const history = parseHistory([...(layouts.get('two-disks-client-io-error') ?? []), steps].join('; '));
-  // No disk was left for that write.
-  expect(playHistory(history)).toBe('c gets an I/O error because of an operation');
-});
-
-test('a UUID that one node has withdrawn and another has taken is no unrelated data', () => {
-  const steps = `load later=2 think=100 flushes=0.03 sectors=12 scatter=0.3; idle, until packet 4; wait, 2 ms;
-    busy, until packet 1; wait, 0.033 ms; crash b,; crash a`;
-  const history = parseHistory([...(layouts.get('five-disks-io-error') ?? []), steps].join('; '));
-  // The crashed Primary cannot resume, but the cluster heals.
-  expect(playHistory(history)).toBe('a gets an I/O error although a majority is well and connected');
+/** These cost an outage. A cluster that does not heal would be the worse finding. */
+test.each([
+  [
+    'no node is promoted on the data of a hanging disk that could not yet say that it is Consistent',
+    'three-disks-linstor',
+    'manager b; load seed=154 writers=8 burst=0 later=2 think=100 eager=0.2 flushes=0.15 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1024; slow-disk b 91,; slow-disk c 20,; wait; resize-clean a, until c: conn(; hang c; hang a; wait, 61000 ms; mend c,; slow-disk c 36,; write,; mend a,; slow-disk a 5.9,',
+    'b does not serve although a majority is well and connected',
+  ],
+  [
+    'a P_NEG_ACK that arrives after its disk was attached again does not keep the device open for ever',
+    'two-disks-client-io-error',
+    'luck 51084; lag b c 44 control,; detach a, 5500 ms; force-detach b, until packet 2; mend b',
+    'c gets an I/O error because of an operation',
+  ],
+  [
+    'a UUID that one node has withdrawn and another has taken is no unrelated data',
+    'five-disks-io-error',
+    'load later=2 think=100 flushes=0.03 sectors=12 scatter=0.3; idle, until packet 4; wait, 2 ms; busy, until packet 1; wait, 0.033 ms; crash b,; crash a',
+    'a gets an I/O error although a majority is well and connected',
+  ],
+  [
+    'a postponed write that fails in the end leaves no out-of-sync bits behind',
+    'two-disks-client',
+    'load writers=8 later=6 think=10 eager=1 flushes=0.4 fua=0.1 zeros=0.2 reads=0.4 overlaps=1 sectors=12 scatter=0.3; lag a c 62,; hang b; wait, 70000 ms; stop-service; kill b; start-service',
+    'c does not serve although a majority is well and connected',
+  ],
+])('%s', (_, layout, steps, outage) => {
+  expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBe(outage);
 });

@@ -3,7 +3,7 @@
  * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. Then
  * facts/completion-gate.ts decides.
  */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
 import { isBlocked, takesRequests, writableBacking } from '../../facts/may-write';
 import { isAbsentAndInSync } from '../../facts/node-data';
@@ -181,8 +181,8 @@ function finishWrite(request: WriteRequest): void {
     // The retry may fail, but this attempt has already changed our disk.
     if (request.localOk) applyBits(request);
     releaseExtents(request);
-    // No retry follows, so the peers that have the write must set out-of-sync bits for those that lack it.
-    if (isToFail(device)) notePeerAck(request);
+    // For the same reason the peers that have the write must set out-of-sync bits for those that lack it.
+    notePeerAck(request);
     startAfresh(request.successor());
     return;
   }
@@ -191,8 +191,6 @@ function finishWrite(request: WriteRequest): void {
   releaseExtents(request);
   notePeerAck(request);
 }
-const isToFail = ({ resource, admission }: Device): boolean =>
-  admission === 'fails' || resource.now.role !== Role.Primary;
 
 /** Bits of the nodes that have the write are left alone or cleared; those of all others, unconfigured nodes included, are set. */
 function applyBits(request: WriteRequest): void {
