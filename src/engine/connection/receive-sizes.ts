@@ -34,11 +34,22 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   const blockSize = packet.limits?.logicalBlockSize ?? 0;
   sizes.blockSize = diskSize > 0 && BLOCK_SIZES.includes(blockSize) ? blockSize : 0;
   peerDevice.session.haveSizes = true;
+  answerAfterResize(peerDevice);
   warnOfDifferences(peerDevice);
   adoptUserSize(peerDevice);
   if (device.backing === undefined) return adoptDiskless(peerDevice);
   if (!claimsMore(peerDevice)) return adoptWithDisk(peerDevice, told);
   return awaitsUuids(peerDevice) ? 'ok' : checkClaim(peerDevice, told, peerDevice.uuids?.currentUuid ?? 0n);
+}
+
+/** A peer that has lost the initiator of a resize asks this way what became of it, perhaps before we know. */
+function answerAfterResize(peerDevice: PeerDevice): void {
+  const { resource, session, device, inHandshake } = peerDevice;
+  if (inHandshake || resource.twopc.remote?.resize === undefined) return;
+  const before = device.size;
+  resource.twopc.remoteEndWaiters.push(() => {
+    if (peerDevice.session === session && device.size > before) sendSizes(peerDevice, 0);
+  });
 }
 
 /** The peer uses a size that fits our disk, but exceeds what we know the other nodes to hold. */

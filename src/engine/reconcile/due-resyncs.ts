@@ -99,10 +99,12 @@ const needsOneTargetAtATime = ({ resource, peerDevices }: Device): boolean =>
     ({ now }) => now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.SyncSource,
   );
 
-/** A full activity log makes us set bits for writes whose peer ack, which clears them again, has not come yet. */
+/** A full activity log makes us set bits for writes whose peer ack, which clears them again, has not come yet. A former Primary sends none. */
 const awaitsPeerAcks = ({ connections }: Resource): boolean =>
-  connections.some(({ io }) =>
-    io.unacked.all().some(({ finished, holdsExtents }) => finished && !holdsExtents),
+  connections.some(
+    ({ io, now }) =>
+      now.peerRole === Role.Primary &&
+      io.unacked.all().some(({ finished, holdsExtents }) => finished && !holdsExtents),
   );
 
 /** We are about to become a Primary's sync target. Two targets at a time would cost that Primary its quorum. */

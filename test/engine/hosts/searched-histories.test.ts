@@ -354,6 +354,10 @@ test.each([
     'tiebreaker',
     'manager b; load later=2 flushes=0.4 fua=0.1 blocks=4 sectors=12; isolate b; heal a b,; crash a, until change 2; refuse-writes a; mend a',
   ],
+  [
+    'three-disks',
+    'luck 9427; load writers=4 burst=6 later=2 think=1 flushes=0.15 reads=0.1 blocks=4; wait, 67 ms; resize-clean a, until packet 1; wait, 2.1 ms; half-reset a c, until packet 1; write,; freeze a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -409,6 +413,12 @@ test.each([
     'two-disks-client',
     'load writers=8 later=6 think=10 eager=1 flushes=0.4 fua=0.1 zeros=0.2 reads=0.4 overlaps=1 sectors=12 scatter=0.3; lag a c 62,; hang b; wait, 70000 ms; stop-service; kill b; start-service',
     'c does not serve although a majority is well and connected',
+  ],
+  [
+    "a former Primary's failed write holds up no resync",
+    'three-disks-io-error',
+    'manager b; load seed=741 writers=4 burst=6 later=2 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=0 scatter=0.3 scattered=1; slow-disk b 96,; write,; invalidate c, until change 9; hang a, until disk-operation 29; wait, 44000 ms; idle; pull c; busy, until packet 1; mend c,; slow-disk c 83,',
+    'b gets an I/O error because of an operation',
   ],
 ])('%s', (_, layout, steps, outage) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBe(outage);
