@@ -27,7 +27,7 @@ export interface DisconnectOptions {
 }
 /** Milliseconds that a successful disconnect waits for StandAlone. */
 const STAND_ALONE_PATIENCE = 1000;
-/** The same for `del-peer` and `down`, which cannot delete the connection before it is StandAlone. */
+/** The same for `del-peer`, which cannot delete the connection before it is StandAlone. */
 const DELETION_PATIENCE = 60_000;
 /** Milliseconds that a Primary waits for the UUID that it has to leave the peer with. */
 const UUID_PATIENCE = 10_000;

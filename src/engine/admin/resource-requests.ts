@@ -20,7 +20,7 @@ import { noteWhyPrimary, setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
 import { type Answer, invalid, OK, refuse } from './answer';
 import { detach } from './detach';
-import { deletePeer } from './disconnect';
+import { disconnect } from './disconnect';
 import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
 
 export function newResource(host: HostState, request: NewResource, answer: Answer): void {
@@ -82,12 +82,12 @@ export function setRoleRequest(resource: Resource, request: SetRole, answer: Ans
 }
 
 /** Demote, disconnect and delete every peer, detach and delete every minor, delete the resource. */
-export function down(resource: Resource, _request: Down, answer: Answer, leave = deletePeer): void {
+export function down(resource: Resource, _request: Down, answer: Answer): void {
   if (resource.downInProgress) return answer(refuse(ErrorCode.ResourceInUse, 'already going down'));
   resource.downInProgress = true;
   setRole(resource, Role.Secondary, { force: false, tag: 'down' }, (code, infoTexts) => {
     if (!isSuccess(code)) return giveUpDown(resource, code, [...infoTexts, 'failed to demote'], answer);
-    disconnectAll(resource, leave, answer);
+    disconnectAll(resource, answer);
   });
 }
 function giveUpDown(resource: Resource, code: number, infoTexts: readonly string[], answer: Answer): void {
@@ -98,15 +98,15 @@ function giveUpDown(resource: Resource, code: number, infoTexts: readonly string
 const isPrimaryWithoutDisk = ({ now, peerDevices }: Connection): boolean =>
   now.peerRole === Role.Primary && peerDevices.some((peer) => isDetached(peer.now.pdsk));
 
-function disconnectAll(resource: Resource, leave: typeof deletePeer, answer: Answer): void {
+function disconnectAll(resource: Resource, answer: Answer): void {
   const connection = resource.connections.find(isPrimaryWithoutDisk) ?? resource.connections[0];
   if (connection === undefined) return detachAll(resource, 0, answer);
   const remove = (): void => {
     destroyConnection(connection);
-    disconnectAll(resource, leave, answer);
+    disconnectAll(resource, answer);
   };
   if (connection.now.cstate === ConnectionState.StandAlone) return remove();
-  leave(connection, { force: false, tag: 'down' }, (code, infoTexts) => {
+  disconnect(connection, { force: false, tag: 'down' }, (code, infoTexts) => {
     if (isSuccess(code)) return remove();
     giveUpDown(resource, code, infoTexts, answer);
   });

@@ -3,7 +3,6 @@ import { hasCopies, hasVotes, type QuorumNode, tallyAfterLeaving } from '../../c
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { disconnect } from '../admin/disconnect';
-import { down } from '../admin/resource-requests';
 import { flushDisks } from '../admin/suspend-io';
 import { DiskBatch } from '../disk/disk-batch';
 import { isDetached } from '../facts/data-trust';
@@ -14,7 +13,7 @@ import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { awaitLeftPeers } from './await-peer';
 import { isInUse, recordOf, type ResourceRecord } from './resource-record';
-import { connectSteps, refusalText, requestStep, runSteps, type Step } from './set-up';
+import { connectSteps, refusalText, requestStep, runSteps } from './set-up';
 import { forgetLeftOut } from '../twopc/keep-votes';
 import { hasNode } from '../node-mask';
 import { needsUuidBeforePeerLeaves } from '../facts/left-in-order';
@@ -204,10 +203,7 @@ export function takeDown(
       ...volume,
       exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
     }));
-    // Does not wait for a `disconnected` handler: I/O is held back, and so are the commands that the handler may run.
-    const run: Step['run'] = (answer) =>
-      down(resource, { command: 'down', resource: name }, answer, disconnect);
-    runSteps(host, [{ name: 'down', run }], ([second]) =>
+    runSteps(host, [requestStep(host, { command: 'down', resource: name })], ([second]) =>
       done({ ...left, volumes, snapshot: { ...left.snapshot, devices } }, second),
     );
   });

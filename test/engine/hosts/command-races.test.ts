@@ -1,7 +1,6 @@
 /** Commands that meet another command, a slow handler, a failing disk or a connected peer. */
 import { ErrorCode, isSuccess, StateCode } from '../../../src/control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../../../src/control/contract/requests';
-import { ConnectionState } from '../../../src/control/contract/states';
 import { sendProtocol } from '../../../src/engine/connection/agree';
 import { onPeerDagtag } from '../../../src/engine/handshake/lost-primary';
 import { takeDown } from '../../../src/engine/restart/leave-cluster';
@@ -59,18 +58,15 @@ test('a peer that changes to an unknown data-integrity-alg is dropped before it 
   expect(b.inSyncWith(a)).toBe(false);
 });
 
-test.each([
-  [5000, ErrorCode.NoError, 1],
-  [100_000, StateCode.InTransientState, 0],
-])('down deletes no connection whose handler still runs for %i ms', (takes, code, deleted) => {
-  const { world, a, b } = twoInSync();
-  const { connection } = peerOf(a, b);
-  a.machine.helperScript = ({ command }) => (command === 'disconnected' ? { exitCode: 0, takes } : undefined);
+test('down does not wait for a slow disconnected handler: a shutdown has to end', () => {
+  const { world, a } = twoInSync();
+  a.machine.helperScript = ({ command }) =>
+    command === 'disconnected' ? { exitCode: 0, takes: 100_000 } : undefined;
   const replies = send(a, { command: 'down', ...r0 });
-  world.run(4000);
-  expect([connection.now.cstate, replies]).toEqual([ConnectionState.Disconnecting, []]);
+  world.run(3000);
+  expect(replies.map(({ code }) => code)).toEqual([ErrorCode.NoError]);
   world.run(110_000);
-  expect([replies[0]?.code, destroyed(a, 'connection')]).toEqual([code, deleted]);
+  expect(destroyed(a, 'connection')).toBe(1);
 });
 
 test('a reload does not wait for that handler', () => {

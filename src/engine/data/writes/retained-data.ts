@@ -47,7 +47,7 @@ export function retainData(request: WriteRequest): void {
 /** The write is durable on every peer that it was sent to, or was given up there. */
 export function becameSafe(request: WriteRequest): void {
   const { device } = request;
-  if (request.keeps && request.completed && awaitsNewUuid(device)) {
+  if (request.keeps && request.completed && holdsDurable(device)) {
     device.io.heldForUuid.push(retainedCopy(request));
     request.keeps = false;
   } else if (request.keeps) {
@@ -65,6 +65,9 @@ export function becameSafe(request: WriteRequest): void {
     device.resource.host.actions.requestsMayGoOn(device);
   }
 }
+
+/** A write that waits to be resent could overwrite a later one that has become durable meanwhile. */
+const holdsDurable = (device: Device): boolean => device.io.toResend.length > 0 || awaitsNewUuid(device);
 
 /** A disk has dropped out. Until the others have stored a newer UUID, it is wrongly treated as having their writes. */
 const awaitsNewUuid = (device: Device): boolean =>
@@ -84,14 +87,15 @@ function dropUpTo({ io, resource }: Device, dagtag: number): void {
 /** True: the last UpToDate disk was lost before the new UUID was stored, so the held writes are resent, ahead of all later ones. */
 export function reviewHeldForUuid(device: Device): boolean {
   const { io } = device;
-  if (!awaitsNewUuid(device)) dropUpTo(device, 0);
+  if (!holdsDurable(device)) dropUpTo(device, 0);
   if (io.heldForUuid.length === 0 || device.hasData) return false;
   resendHeld(device);
   return true;
 }
-function resendHeld({ io, resource }: Device): void {
+function resendHeld({ io, resource }: Device, after = -1): void {
   for (const held of io.heldForUuid.splice(0)) {
-    if (canResend(held)) retainForResend(held);
+    if (held.firstDagtag < after) io.heldForUuid.push(held);
+    else if (canResend(held)) retainForResend(held);
     else resource.io.retainedBytes -= held.data.length;
   }
 }
@@ -99,7 +103,7 @@ function resendHeld({ io, resource }: Device): void {
 /** The writes that are about to be resent could overwrite later ones, so those follow them, whichever disks have them. */
 export function resendLaterWrites(device: Device): void {
   const first = device.io.toResend.reduce((least, { firstDagtag }) => Math.min(least, firstDagtag), Infinity);
-  resendHeld(device);
+  resendHeld(device, first);
   for (let request = device.resource.io.logHead; request; request = request.next)
     if (request.device === device && request.completed && request.firstDagtag > first)
       retainForResend(request);
