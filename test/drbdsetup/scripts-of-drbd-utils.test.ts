@@ -10,7 +10,7 @@ import { until } from '../until';
 import { hosts, TwoHosts, type Answer, type Host } from './two-hosts';
 import { withPrograms } from '../programs';
 import { withKoffi } from '../with-koffi';
-import { copiesMounts } from '../mount-turns';
+import { copiesMounts, DROP_MOUNTS } from '../mount-turns';
 
 copiesMounts();
 
@@ -91,7 +91,7 @@ describe('scripts of drbd-utils', () => {
       `PATH=${bin}:/usr/sbin:/usr/bin:/sbin:/bin\nDRBDADM="drbdadm -c ${pair.configuration}"\n` +
         `MODPROBE=${bin}/modprobe\nPROC_DRBD="$UDRBD_RUN_DIR/proc-drbd"\nUDEV_TIMEOUT=0\n`,
     );
-    const shell = 'mount --bind "$1" /etc/default && shift && exec "$@"';
+    const shell = `${DROP_MOUNTS}; mount --bind "$1" /etc/default && shift && exec "$@"`;
     return pair.run(host, 'unshare', '-m', 'sh', '-c', shell, 'sh', settings, script, action);
   }
 

@@ -229,6 +229,8 @@ testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
         'is on r0 itself',
       );
       await devices.sh('on alpha drbdadm primary r0 && umount mnt && truncate -s 8M image');
+      // Another test's mount namespace may hold a copy of the mount for a while.
+      await devices.untilSays('on alpha drbdsetup status --verbose', /open:no/);
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(/image is cut off/);
       await devices.sh(`mkdir inner && on alpha drbdadm primary r0 && mkfs.ext4 -q $A
         unshare -m --propagation private sh -c "${DROP_MOUNTS}; mount $A inner && echo new > inner/file && : > ready && exec sleep 99" &> /dev/null &
