@@ -67,9 +67,9 @@ export function disklessHandshake(
   if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
-  // Our own disk may know that UUID when it is attached again, and so may a disk that we have not met.
+  // Our own disk may know that UUID when it is attached again, and so may a disk that we have not met. Without quorum, our disks may yet be resynced.
   const hasMetAll = device.peerDevices.every((other) => !wantsBitmap(other) || other.uuids !== undefined);
-  return device.options.intentionalDiskless && hasMetAll ? 'disconnect' : 'retry';
+  return device.options.intentionalDiskless && hasMetAll && device.now.haveQuorum ? 'disconnect' : 'retry';
 }
 
 const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>

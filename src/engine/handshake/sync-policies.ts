@@ -1,7 +1,7 @@
 /** Adjusts the result of a comparison by disk states, options and roles (engine.md 5.9). */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, diskStateName, Role } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteDivergence, noteRefusal, noteVolumeRefusal } from '../model/refusals';
@@ -104,7 +104,10 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   runHelper('initial-split-brain', peerDevice);
   const ambiguous = found.kind === 'split-brain-disconnect';
   let strategy: Strategy = found;
-  if (!ambiguous || options.alwaysAsbp) strategy = automatically(view, ambiguous) ?? found;
+  // A kernel module lets quorum decide only if the bitmap UUIDs are equal.
+  const isOwnKind = (view.peer.flags & OWN_UUID_FLAGS) !== 0n;
+  if (!ambiguous || options.alwaysAsbp || (isOwnKind && quorumDecides(view)))
+    strategy = automatically(view, ambiguous) ?? found;
   const self = connection.discardMyData;
   const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
   if (isSplitBrain(strategy) && self !== peer && !view.attach) {
@@ -122,16 +125,18 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   return strategy;
 }
 
+const quorumDecides = ({ peerDevice: { resource, device, session }, attach }: View): boolean =>
+  resource.usesQuorum && device.now.haveQuorum !== session.peerQuorate && !attach;
+
 function automatically(view: View, ambiguous: boolean): Strategy | undefined {
   const { peerDevice } = view;
   const { connection, resource, device } = peerDevice;
   const selfPrimary = resource.now.role === Role.Primary;
   const peerPrimary = view.peerRole === Role.Primary;
   const primaries = Number(selfPrimary) + Number(peerPrimary);
-  const quorate = { self: device.now.haveQuorum, peer: peerDevice.session.peerQuorate };
   let side: Side;
-  if (resource.usesQuorum && quorate.self !== quorate.peer && !view.attach) {
-    side = quorate.self ? 'source' : 'target';
+  if (quorumDecides(view)) {
+    side = device.now.haveQuorum ? 'source' : 'target';
   } else {
     const decision = resolveSplitBrain({
       afterSb0: connection.options.afterSb0pri,

@@ -494,6 +494,11 @@ test.each([
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBe(outage);
 });
 
+test('a minority that has stored an unused UUID of its diskless Primary is resynced without an operator', () => {
+  const history = [...(layouts.get('five-disks-linstor') ?? []), 'isolate a e,; fail a, 14000 ms'].join('; ');
+  expect(playHistory(parseHistory(history))).toBe('e is synced as a whole');
+});
+
 test('an old Primary loses the vote of a node whose newer disk is detached', () => {
   const partition =
     'connect-int 1; isolate a e,; fail a, 14000 ms; cut a e,; isolate c,; force-detach c, 13000 ms; attach c,';
@@ -503,7 +508,6 @@ test('an old Primary loses the vote of a node whose newer disk is detached', () 
     [...(layouts.get('five-disks-linstor') ?? []), partition, steps].join('; '),
   );
   if (managed === undefined) throw new Error('the layout has no manager');
-  // Not played to the end: that takes an operator (docs/internals/hard-histories.md).
   const { findings } = withCluster(managed, (cluster) => all.forEach((step) => playStep(cluster, step)));
   expect(findings).toEqual([]);
 });
