@@ -1,7 +1,7 @@
 /** Finish actions: part of the commit itself, `now` still shows the old state (engine.md 2.6). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
-import { noteUnstableSource } from '../data/resync/source-stability';
+import { noteUnstableResyncs } from '../data/resync/source-stability';
 import { giveUpConfirmation } from '../data/writes/complete-write';
 import { currentUuidOf, hasReconcileHold } from '../facts/data-trust';
 import {
@@ -10,8 +10,6 @@ import {
   hasAttached,
   isDemotion,
   isPromotion,
-  isSyncTarget,
-  losesPrimary,
   shouldReplicate,
 } from '../facts/derived';
 import { dropBitmapSlots } from '../model/device-disk';
@@ -99,13 +97,6 @@ const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolea
   peers.some(({ old, new: now, link }) => gainsPrimary(link) || (!hasDisk(old) && hasDisk(now)));
 const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
   repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent;
-
-/** Step 11. */
-function noteUnstableResyncs(change: StateChange): void {
-  if (!change.links.some(losesPrimary)) return;
-  for (const node of change.devices)
-    for (const peer of node.peers) if (isSyncTarget(peer.new.repl)) noteUnstableSource(peer.peerDevice, node);
-}
 
 /** Step 12. */
 function releaseRequests(change: StateChange): void {

@@ -2,7 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
-import { isSyncSource, isSyncTarget, isVerify } from '../facts/derived';
+import { isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
 import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -76,14 +76,9 @@ function announce(from: PeerDevice, got: NodeMask): void {
     if (error !== 0) return;
     for (const peerDevice of device.peerDevices) {
       const { repl, pdsk } = peerDevice.now;
-      const follows =
-        repl === ReplicationState.Established ||
-        repl === ReplicationState.WFBitMapS ||
-        isVerify(repl) ||
-        isSyncSource(repl) ||
-        (repl > ReplicationState.Off && pdsk === DiskState.Diskless);
-      const gotSlot = repl > ReplicationState.Off && hasNode(got, peerDevice.peerNodeId);
-      if (follows || gotSlot) sendUuids(peerDevice, 0n);
+      const isTold =
+        !isOrBecomesAnyTarget(repl) || pdsk === DiskState.Diskless || hasNode(got, peerDevice.peerNodeId);
+      if (repl > ReplicationState.Off && isTold) sendUuids(peerDevice, 0n);
     }
   });
 }

@@ -68,6 +68,7 @@ class Drawing {
   private readonly diligence: number;
   /** How often the application stops writing, or the service is stopped, before a step. */
   private readonly calm: number;
+  private readonly order: 'oldest' | 'primary-last' | 'any';
   private due: string[] = [];
 
   constructor(
@@ -81,6 +82,7 @@ class Drawing {
     this.hurry = random.pick([0.5, 0.85, 1]);
     this.calm = random.pick([0, 0, 0.1, 0.4]);
     this.diligence = random.pick([0.2, 0.35, 0.5]);
+    this.order = random.pick(['oldest', 'primary-last', 'any'] as const);
     const some = <T>(all: readonly T[]): T[] =>
       Array.from({ length: random.between(2, 4) }, () => random.pick(all));
     this.faults = some(FAULTS);
@@ -120,15 +122,25 @@ class Drawing {
     const hanging = cluster.nodes.find((node) => node.disk.medium.hanging && node.diskIsUpToDate);
     // What an operator does who does not wait for `disk-timeout`.
     if (hanging !== undefined && random.chance(0.2)) this.step(`force-detach ${hanging.letter}`);
-    // After the oldest repair, the node that has missed most meets the others without the one that has it all.
     else if (repairs.length > 0 && (stepsLeft === 0 || repairsFirst || random.chance(this.diligence)))
-      this.repair(random.pick(random.chance(0.5) ? repairs.slice(0, 1) : repairs));
+      this.repair(this.nextOf(repairs));
     else if (stepsLeft === 0) return false;
     else if (random.below(stepsLeft) < left.faults) left.faults -= this.faultsOfOneKind(left.faults);
     else if (this.step(drawOperation(drawVictim(cluster, random), random, this.operations)))
       left.operations--;
     else this.line('wait');
     return true;
+  }
+
+  /**
+   * After the oldest repair, the node that has missed most meets the others without the one that has it all. With the Primary's last,
+   * the disks settle their differences behind its back.
+   */
+  private nextOf(repairs: readonly string[]): string {
+    const primaries = this.cluster.nodes.filter((node) => node.isPrimary).map(({ letter }) => letter);
+    const ofOthers = repairs.filter((repair) => !repair.split(' ').some((word) => primaries.includes(word)));
+    const first = { oldest: repairs.slice(0, 1), 'primary-last': ofOthers, any: repairs }[this.order];
+    return this.random.pick(first.length > 0 ? first : repairs);
   }
 
   private follow(pattern: readonly Move[]): void {
@@ -149,13 +161,14 @@ class Drawing {
     const [verb, node] = [random.pick(allowed), drawVictim(cluster, random, aims)];
     const kind = kindOf(verb);
     left[kind]--;
-    const action = kind === 'faults' ? drawFault(node, random, verb) : drawOperation(node, random, [verb]);
+    const action = kind === 'faults' ? drawFault(node, random, verb) : drawOperation(node, random, allowed);
     if (action !== undefined) this.line(action + pause);
   }
 
   private pauseUntil(then: Move['then']): string {
     const { random } = this;
     if (then === 'written') return '';
+    if (then === 'unnoticed') return `, ${this.between(1, 400)} ms`;
     if (then === 'meanwhile' && random.chance(0.7)) return `, until change ${random.between(1, 10)}`;
     return random.chance(0.4) ? ',' : `, ${this.shortly()} ms`;
   }

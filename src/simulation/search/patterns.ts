@@ -5,13 +5,15 @@ export interface Move {
   /** Faults or operations. None: the oldest repair. */
   readonly verbs: readonly string[];
   readonly aims: readonly Aim[];
-  /** The next move comes within a few round trips, during a resync or a handshake, or when the Primary has written. */
-  readonly then: 'soon' | 'meanwhile' | 'written';
+  /** The next move comes within a few round trips, before a timeout has run out, during a resync or a handshake, or when the Primary has written. */
+  readonly then: 'soon' | 'unnoticed' | 'meanwhile' | 'written';
 }
 
 const RESTARTS = ['down', 'reload', 'crash'];
 const STOPS = ['kill', 'power-off'];
 const LOSES_DATA = ['fail', 'pull', 'detach', 'replace'];
+const SILENCES = ['unplug', 'hold'];
+const OVERWRITES = ['invalidate', 'invalidate-remote', 'replace', 'resize', 'resize-clean'];
 const LEAVES = [...STOPS, 'isolate'];
 
 export const PATTERNS: readonly (readonly Move[])[] = [
@@ -36,13 +38,21 @@ export const PATTERNS: readonly (readonly Move[])[] = [
   ],
   // A write reaches only some disks, and these go away or are overwritten.
   [
-    { verbs: ['unplug', 'hold'], aims: ['primary'], then: 'soon' },
+    { verbs: SILENCES, aims: ['primary'], then: 'soon' },
     { verbs: [...LEAVES, 'pull', 'crash'], aims: ['ahead'], then: 'written' },
-    {
-      verbs: ['invalidate', 'replace', 'resize', 'resize-clean'],
-      aims: ['ahead', 'behind'],
-      then: 'written',
-    },
+    { verbs: OVERWRITES, aims: ['ahead', 'behind'], then: 'written' },
+  ],
+  // The Primary has lost a link and does not know. The disk with its last write stops, and the others change before it returns.
+  [
+    { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
+    { verbs: STOPS, aims: ['ahead'], then: 'written' },
+    { verbs: OVERWRITES, aims: ['behind'], then: 'written' },
+  ],
+  // A node that has lost the Primary, and does not know, overwrites or is overwritten.
+  [
+    { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
+    { verbs: OVERWRITES, aims: ['behind'], then: 'meanwhile' },
+    { verbs: [...LEAVES, 'crash', 'pull'], aims: ['ahead', 'changed'], then: 'written' },
   ],
   // A disk that has missed writes returns while another is resynced, and the source goes away.
   [
