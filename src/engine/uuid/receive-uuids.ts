@@ -4,6 +4,7 @@ import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
+import { skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -25,6 +26,7 @@ import { detectFinishedResyncs } from './detect-finished-resyncs';
 import { isLeftBehind, receiveNewCurrent } from './receive-new-current';
 import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
+import { noteUsed } from './unused-uuids';
 import { logOwnUuids } from './uuid-log';
 import { storeVote } from './store-vote';
 
@@ -34,7 +36,10 @@ export type AfterUuids = 'nothing' | 'resync-after-unstable' | 'resync-diskless-
 export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): AfterUuids {
   const { device } = peerDevice;
   const { host } = device.resource;
-  if (sameUuid(received.currentUuid, device.exposedUuid)) host.actions.newUuidStored(peerDevice);
+  if (sameUuid(received.currentUuid, device.exposedUuid)) {
+    if (skippedUuids(device).length === 0) noteUsed(device);
+    host.actions.newUuidStored(peerDevice);
+  }
   noteReportedUuid(peerDevice, received);
   noteReportedBasis(peerDevice, received);
   if (crossedOurNewUuid(peerDevice, received))

@@ -27,7 +27,7 @@ export function exposeNewUuid(device: Device, created: bigint): void {
   device.known.unusedUuids = [...(goesOn ? device.known.unusedUuids : [predecessor]), device.exposedUuid];
 }
 
-/** A write has completed under the exposed UUID: it can no longer be withdrawn. */
+/** A write has completed, or a peer has stored the exposed UUID: it can no longer be withdrawn. */
 export function noteUsed(device: Device): void {
   if (device.known.unusedUuids.length > 0) device.known.unusedUuids = [];
 }
