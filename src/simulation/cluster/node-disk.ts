@@ -28,6 +28,8 @@ export class NodeDisk implements MetadataPlace {
   faults!: DiskFaults;
   private lastRead: { readonly version: number; readonly found: Found } | undefined;
   stored!: StoredMetaData;
+  /** Hears of every write, also after the disk was replaced. */
+  listener: DiskMedium['listener'];
   /** Sizes that it had before, the last one first: there tools look for meta-data that did not follow. */
   private formerSizes: number[] = [];
 
@@ -46,6 +48,7 @@ export class NodeDisk implements MetadataPlace {
   replace(size = this.medium.size): void {
     const { machine, cluster } = this.node;
     this.medium = machine.addDisk(this.path, size, cluster.garbage ? cluster.garbage.u32() | 1 : 0);
+    this.medium.listener = (offset, length) => this.listener?.(offset, length);
     [this.faults, this.lastRead, this.formerSizes] = [machine.faults(this.path), undefined, []];
     this.stored = new StoredMetaData(this.medium, () => this.sizeOfMetadata);
     createMetadata(this, this.maxPeers);

@@ -14,6 +14,7 @@ import { sectorsPerBlock } from '../model/tagged-sectors';
 import { EvenStream, RandomStream } from '../world/random-stream';
 import { World } from '../world/world';
 import { Availability } from './availability';
+import { CopiesInFlight } from './copies-in-flight';
 import { type Finding, type FindingKind } from './finding';
 import { isAsynchronous, type Layout, longestTimeout } from '../cluster/layout';
 import { ManagedNode } from './managed-node';
@@ -55,6 +56,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   /** The application reads, and begins no writes. */
   isIdle = false;
   private readonly upToDate = new Set<ManagedNode>();
+  private readonly copies = new CopiesInFlight();
   private readonly hashes: number[] = [];
 
   constructor(layout: Layout, traceSink?: (line: string) => void) {
@@ -69,6 +71,8 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.fenceAgent = new FenceAgent(this.nodes);
     for (const node of this.nodes) {
       node.machine.log.listener = (line) => this.readLog(node, line);
+      for (const [volume, disk] of node.disks.entries())
+        disk.listener = (offset, length) => this.copies.diskWritten(node, volume, offset, length);
       for (const peer of node.peers) this.heal(node, peer);
     }
     this.world.observer = () => this.observe();
@@ -119,7 +123,13 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   watchWrite(node: ManagedNode, write: Write): () => void {
     const cacheLosses = ({ disks }: ManagedNode): number => disks[volumeOf(write)]?.medium.cacheLosses ?? 0;
     const before = this.nodes.map(cacheLosses);
+    this.copies.began(node, write);
     return () => {
+      if (!this.copies.completed(write) && !isAsynchronous(this.layout))
+        this.report(
+          'broken-invariant',
+          `write ${write.id} has completed on a copy from an earlier connection`,
+        );
       this.completedWrites++;
       this.ledger.completed(write);
       if (this.nodesWithDisks.some((one) => !one.holds(write, 'now'))) this.partialWrites++;
@@ -178,6 +188,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       for (const one of this.nodes)
         one.wasAway ||= this.manager.isOn && (one.hasCutLink || one.machine.isFrozen);
       this.checkRaised(node);
+      this.copies.statusChanged(node);
       this.watcher?.statusChanged(node);
       this.fenceAgent.liftBans();
       if (!node.alive) continue;

@@ -42,17 +42,10 @@ export const PATTERNS: readonly (readonly Move[])[] = [
     { verbs: [...LEAVES, 'pull', 'crash'], aims: ['ahead'], then: 'written' },
     { verbs: OVERWRITES, aims: ['ahead', 'behind'], then: 'written' },
   ],
-  // The Primary has lost a link and does not know. The disk with its last write stops, and the others change before it returns.
+  // A node that has lost the Primary, and does not know, overwrites another.
   [
     { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
-    { verbs: STOPS, aims: ['ahead'], then: 'written' },
-    { verbs: OVERWRITES, aims: ['behind'], then: 'written' },
-  ],
-  // A node that has lost the Primary, and does not know, overwrites or is overwritten.
-  [
-    { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
-    { verbs: OVERWRITES, aims: ['behind'], then: 'meanwhile' },
-    { verbs: [...LEAVES, 'crash', 'pull'], aims: ['ahead', 'changed'], then: 'written' },
+    { verbs: ['invalidate-remote'], aims: ['behind'], then: 'written' },
   ],
   // A disk that has missed writes returns while another is resynced, and the source goes away.
   [

@@ -33,6 +33,8 @@ export class DiskMedium {
   /** Operations that have ended. */
   operations = 0;
   cacheLosses = 0;
+  /** Hears of every write. */
+  listener: ((offset: number, length: number) => void) | undefined;
 
   constructor(
     readonly path: string,
@@ -59,6 +61,7 @@ export class DiskMedium {
   /** `bytes` undefined writes zeros. */
   write(offset: number, length: number, bytes: Uint8Array | undefined, stable: boolean): void {
     this.version++;
+    this.listener?.(offset, length);
     const kept = bytes?.slice();
     put(this.visible, offset, length, kept);
     if (stable && this.cache.length === 0) put(this.stable, offset, length, kept);
