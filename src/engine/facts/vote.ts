@@ -21,13 +21,13 @@ export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
   relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
 
 /** No disk knows the UUID of the vote: there is no vote, the disks were restored or recreated, or nothing was written under that UUID. */
-function isVoteVoid(device: Device): boolean {
+function isVoteVoid(device: Device, seen = device.vote.seenSince): boolean {
   const { options, now, vote, peerDevices } = device;
   const isSeen =
     options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
-  const lacksIt = ({ peerNodeId, now: { repl } }: PeerDevice): boolean =>
+  const lacksIt = ({ peerNodeId, now: { repl, pdsk } }: PeerDevice): boolean =>
     hasNode(vote.unknownTo, peerNodeId) &&
-    (repl > ReplicationState.Off || hasNode(vote.seenSince, peerNodeId));
+    ((repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent) || hasNode(seen, peerNodeId));
   return isSeen && peerDevices.filter(wantsBitmap).every(lacksIt);
 }
 
@@ -104,7 +104,9 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   const isOlder = (uuid: bigint | undefined): boolean =>
     peerDevices.some((other) => hasNewerUuidThan(other, uuid));
   const hasNewest = now.disk >= DiskState.Outdated && !isOlder(currentUuidOf(device));
-  return !isVoteVoid(device) || (!hasNewest && isOlder(peer.uuids?.currentUuid));
+  // Two blank disks have to connect before the vote can be void. They are checked again when they have data.
+  const seen = peerDisk === DiskState.Inconsistent && !mayResume ? vote.unknownTo : vote.seenSince;
+  return !isVoteVoid(device, seen) || (!hasNewest && isOlder(peer.uuids?.currentUuid));
 }
 
 /**

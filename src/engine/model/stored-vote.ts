@@ -11,7 +11,7 @@ export class StoredVote {
   isStoring = false;
   /** Nodes whose disks have been seen since the UUID was set, and did not know it the last time. */
   unknownTo: NodeMask = NO_NODES;
-  /** Nodes seen since `unknownTo` last grew. The disk that was added may have resynced any other before it was replaced. */
+  /** Nodes seen since the last disk that may have had the UUID: it may have resynced any other, and then been replaced. */
   seenSince: NodeMask = NO_NODES;
 
   constructor(
@@ -40,8 +40,10 @@ export class StoredVote {
     if (this.isStoring) this.waiters.push(stored);
   }
 
-  noteSeen(node: number, mayKnowIt: boolean): void {
-    if (!mayKnowIt && !hasNode(this.unknownTo, node)) this.seenSince = NO_NODES;
+  /** A blank disk looks the same after it was resynced and replaced again, so two of them cannot both count from memory. */
+  noteSeen(node: number, mayKnowIt: boolean, mayBeNew: boolean): void {
+    const lackedIt = mayBeNew ? this.unknownTo & this.seenSince : this.unknownTo;
+    if (!mayKnowIt && !hasNode(lackedIt, node)) this.seenSince = NO_NODES;
     this.seenSince |= nodeBit(node);
     this.unknownTo = mayKnowIt ? this.unknownTo & ~nodeBit(node) : this.unknownTo | nodeBit(node);
   }

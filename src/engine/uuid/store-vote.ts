@@ -1,5 +1,5 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { afterDeferred } from '../state/transaction';
 import { doubtsAbsence, holdsStaleVote, knowsVote, ownDiskKnowsVote, uuidToVoteFor } from '../facts/vote';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -23,7 +23,8 @@ export function storeVote(device: Device): void {
 
 /** Called when the peer has reported its UUIDs and its disk state. Our disk may resync it, and we may not hear of the end. */
 export function noteDiskSeen(peer: PeerDevice, disk: DiskState): void {
-  const { device, peerNodeId } = peer;
+  const { device, now, peerNodeId } = peer;
+  const mayBeNew = disk === DiskState.Inconsistent && (now.repl === ReplicationState.Off || now.pdsk < disk);
   if (disk >= DiskState.Inconsistent)
-    device.vote.noteSeen(peerNodeId, knowsVote(peer) || ownDiskKnowsVote(device));
+    device.vote.noteSeen(peerNodeId, knowsVote(peer) || ownDiskKnowsVote(device), mayBeNew);
 }

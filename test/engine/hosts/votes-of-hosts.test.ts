@@ -3,7 +3,10 @@
  */
 import { DiskState } from '../../../src/control/contract/states';
 import { expectClient, upClient } from './clients';
+import { DISK, placeOf } from './grown-disks';
+import { QuorumCluster } from './quorum-cluster';
 import { TestHost, threeInSync, twoHosts } from './two-hosts';
+import { createMetadata } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 
 const block = (byte: number): Uint8Array => new Uint8Array(4096).fill(byte);
@@ -81,3 +84,37 @@ test('a new resource gets its first UpToDate disks while the third host is missi
   world.run(8000);
   expect(present.map(({ disk }) => disk)).toEqual([DiskState.UpToDate, DiskState.UpToDate]);
 });
+
+test.each([0, 1, 2, 3, 4])(
+  'votes hold up nobody when %i of four disks are blank, and the rest set back',
+  (blank) => {
+    const cluster = new QuorumCluster({ disks: 4 });
+    const [a, , , d] = cluster.named;
+    const media = cluster.hosts.map(({ machine }) => machine.medium(DISK));
+    const restart = (meanwhile: () => void): void => {
+      for (const host of cluster.hosts) cluster.powerOff(host);
+      meanwhile();
+      for (const host of cluster.hosts) cluster.start(host);
+    };
+    let snapshots: Uint8Array[] = [];
+    restart(() => (snapshots = media.map((medium) => medium.readNow(0, medium.size))));
+    cluster.expectHealthy();
+    cluster.kill(d);
+    cluster.settle();
+    cluster.promote(a);
+    cluster.write(a, 0, 1);
+    cluster.demote(a);
+    cluster.start(d);
+    cluster.expectHealthy(1);
+
+    restart(() => {
+      snapshots.forEach((bytes, index) => media[index]?.writeNow(0, bytes));
+      for (const host of cluster.hosts.slice(0, blank)) createMetadata(placeOf(host), 3);
+    });
+    cluster.settle();
+    if (blank === 4) a.must({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
+    cluster.expectHealthy();
+    cluster.promote(a);
+    cluster.write(a, 0, 2);
+  },
+);
