@@ -6,6 +6,7 @@ import { servesData } from '../facts/node-data';
 import { hasKeptOurVote, hasLeftDisk } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { nodesOf } from '../node-mask';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion, noteWhyPrimary } from '../roles/set-role';
 import { sendUuids } from '../send/announce';
@@ -13,7 +14,7 @@ import { recallExposedUuid } from '../state/exposed-uuid';
 import { countAsVoter } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
-import { keepVote } from '../twopc/keep-votes';
+import { keepVotes } from '../twopc/keep-votes';
 import { noteMayLackWrites } from '../uuid/last-writes';
 import { isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
 
@@ -66,8 +67,8 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
   }
 }
 
-export function recallVotes({ connections }: Resource, { votes }: ResourceRecord): void {
-  for (const connection of connections) keepVote(connection, votes?.includes(connection.peerNodeId) === true);
+export function recallVotes(resource: Resource, { votes = [] }: ResourceRecord): void {
+  keepVotes(resource, nodesOf(resource.connections.filter(({ peerNodeId }) => votes.includes(peerNodeId))));
 }
 
 /**

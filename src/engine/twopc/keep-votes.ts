@@ -2,7 +2,7 @@
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Resource } from '../model/objects';
-import { complement, hasNode, NO_NODES, type NodeMask, nodeBit } from '../node-mask';
+import { complement, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';
 
 /** The disk state of a connecting peer is known only from its handshake. */
 const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
@@ -12,15 +12,17 @@ const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
 
 /** Called before the session ends. After an orderly disconnect, a two-phase commit, the remaining disks no longer count this peer. */
 export function keepVoteForLostPeer(connection: Connection): void {
+  const { resource, peerNodeId, leftInOrder } = connection;
   const stays = (other: Connection): boolean =>
     other !== connection && other.now.cstate === ConnectionState.Connected && hasGoodDisk(other);
-  const isGiven = connection.leftInOrder && connection.resource.connections.some(stays);
-  keepVote(connection, hasQuorumWithUs(connection) && !isGiven);
+  const isGiven = leftInOrder && resource.connections.some(stays);
+  const kept = hasQuorumWithUs(connection) && !isGiven ? nodeBit(peerNodeId) : NO_NODES;
+  keepVotes(resource, (resource.keepsVoteFor & ~nodeBit(peerNodeId)) | kept);
 }
 
-export function keepVote({ resource, peerNodeId }: Connection, isKept: boolean): void {
-  if (isKept === hasNode(resource.keepsVoteFor, peerNodeId)) return;
-  resource.keepsVoteFor ^= nodeBit(peerNodeId);
+export function keepVotes(resource: Resource, nodes: NodeMask): void {
+  if (nodes === resource.keepsVoteFor) return;
+  resource.keepsVoteFor = nodes;
   resource.host.settings.onRecordChanged?.(resource.name);
 }
 
@@ -32,9 +34,7 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   const present = resource.connections.filter(
     (connection) => connection === joining || connection.now.cstate === ConnectionState.Connected,
   );
-  if (resource.keepsVoteFor === NO_NODES || !present.some(hasGoodDisk)) return;
-  for (const connection of resource.connections)
-    if (!present.includes(connection)) keepVote(connection, false);
+  if (present.some(hasGoodDisk)) keepVotes(resource, resource.keepsVoteFor & nodesOf(present));
 }
 
 /** Records the nodes that a two-phase commit with these neighbours did not reach. */

@@ -423,6 +423,10 @@ test.each([
     'connect-int 1; isolate b,; isolate e, 13000 ms; fail c,; fail d, 1000 ms; stop-service, 2000 ms; cut a c,; cut a d, 1000 ms; mend c,; mend d, 2000 ms; heal c e,; heal d e,; heal b c,; heal b d, 5000 ms; cut b c,; cut b d,; heal a b, 5000 ms; replace a, until a: Negotiating -> Inconsistent; cut a b,; heal a c,; heal a d, 5000 ms; cut a c,; cut a d,; heal a b, 5000 ms; replace b, until b: Negotiating -> Inconsistent; cut a b,; heal b c,; heal b d, 9000 ms; start-service, 5000 ms',
   ],
   [
+    'tiebreaker-linstor',
+    'connect-int 1; stop-service; cut a c; del-peer c b; heal a c; crash b,; cut a b, 500 ms; cut a c, 100 ms; adjust c, 12000 ms; start-service',
+  ],
+  [
     'two-disks-client',
     'slow-disk a 1.8,; wait, 5.3 ms; crash c, until change 2; hold c a, until partial-write 1; pull b; crash c; isolate b; mend b; heal a c',
   ],
