@@ -7,6 +7,7 @@ import { Connection, Device, type HostState, PeerDevice, Resource } from '../mod
 import { type DeviceOptions, type NetOptions, peerDeviceOptions, type ResourceOptions } from '../options';
 import { type Path } from '../ports';
 import { announceVolume } from '../send/announce';
+import { noteLeftDisk } from '../twopc/keep-votes';
 
 export function createResource(
   host: HostState,
@@ -60,6 +61,7 @@ export function createConnection(
 export function destroyConnection(connection: Connection): void {
   const { resource } = connection;
   if (!resource.connections.includes(connection)) return;
+  noteLeftDisk(connection);
   releaseRetainedWrites(connection);
   for (const path of [...connection.paths]) destroyPath(connection, path);
   resource.host.notices.connectionDestroyed(connection);

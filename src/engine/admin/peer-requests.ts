@@ -20,7 +20,7 @@ import { isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
 import { markDirty } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
-import { MAX_NODES } from '../node-mask';
+import { MAX_NODES, nodeBit } from '../node-mask';
 import { givenNetOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { freeSlot } from '../uuid/day-zero';
@@ -160,6 +160,7 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   if (request.peerNodeId < 0 || request.peerNodeId >= MAX_NODES)
     return answer(refuse(ErrorCode.InvalidPeerNodeId));
   if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
+  resource.leftDisks &= ~nodeBit(request.peerNodeId);
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
     if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;

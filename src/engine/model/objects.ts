@@ -139,6 +139,8 @@ export class Resource {
   reachedByOthers: NodeMask = NO_NODES;
   /** Nodes that missed a two-phase commit with a disk better than Outdated, since this node began to leave for a reload. */
   leftOut: NodeMask = NO_NODES;
+  /** Disks that we deleted, or left in an orderly way, and have not met since. They may have quorum alone. */
+  leftDisks: NodeMask = NO_NODES;
   /** As a tiebreaker: nodes that had quorum when we lost them, and without which we have not voted since. */
   keepsVoteFor: NodeMask = NO_NODES;
   /** The invariant that was last found violated, until `resume-io`. */

@@ -3,10 +3,10 @@ import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { noteDroppedWrite, noteOwedFlushError } from '../data/writes/own-cache';
 import { servesData } from '../facts/node-data';
-import { hasKeptOurVote, hasLeftDisk } from '../facts/tiebreaker-vote';
+import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
-import { nodesOf } from '../node-mask';
+import { NO_NODES, nodeBit, nodesOf } from '../node-mask';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion, noteWhyPrimary } from '../roles/set-role';
 import { sendUuids } from '../send/announce';
@@ -67,7 +67,8 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
   }
 }
 
-export function recallVotes(resource: Resource, { votes = [] }: ResourceRecord): void {
+export function recallVotes(resource: Resource, { votes = [], leftDisks = [] }: ResourceRecord): void {
+  for (const node of leftDisks) resource.leftDisks |= nodeBit(node);
   keepVotes(resource, nodesOf(resource.connections.filter(({ peerNodeId }) => votes.includes(peerNodeId))));
 }
 
@@ -121,7 +122,7 @@ export function regainTiebreaker(resource: Resource): void {
     );
     return now.disk === DiskState.UpToDate && tiebreakers.length > 0 && tiebreakers.every(hasKeptOurVote);
   };
-  if (!resource.isPrimary && resource.devices.some(hasLeftDisk)) return;
+  if (!resource.isPrimary && resource.leftDisks !== NO_NODES) return;
   const lacking = resource.devices.filter(({ now }) => !now.haveQuorum);
   if (lacking.length > 0 && lacking.every(mayHaveIt))
     changeState(resource, { tag: 'restart', forceRecalc: true, hadQuorum: true });

@@ -8,7 +8,7 @@ import { servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { wasRestarted } from '../facts/unflushed-writes';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
-import { hasNode } from '../node-mask';
+import { nodesIn, nodesOf } from '../node-mask';
 import { resourceSnapshot } from '../notify/snapshot';
 
 export interface DiskRecord {
@@ -39,6 +39,8 @@ export interface ResourceRecord {
   readonly primaries?: readonly number[];
   /** Node ids of the peers for which this node, as a tiebreaker, keeps its vote. */
   readonly votes?: readonly number[];
+  /** Of `Resource.leftDisks`, those that the snapshot does not account for. */
+  readonly leftDisks?: readonly number[];
   /** The peers' disks (node id/volume) that were attached anew while an earlier daemon tried to resume from this record. */
   readonly attachedAnew?: readonly string[];
   /** That daemon took part in a peer's promotion, and got no verdict. */
@@ -74,15 +76,16 @@ function volumeRecord(device: Device): VolumeRecord {
 export const isOrWasPrimary = ({ now, reconnect, lastPeerRole }: Connection): boolean =>
   (now.peerRole === Role.Unknown && reconnect ? lastPeerRole : now.peerRole) === Role.Primary;
 
-const hasOurVote = (connection: Connection): boolean =>
-  hasQuorumWithUs(connection) || hasNode(connection.resource.keepsVoteFor, connection.peerNodeId);
+export const votesOf = ({ connections, keepsVoteFor }: Resource): number[] =>
+  nodesIn(keepsVoteFor | nodesOf(connections.filter(hasQuorumWithUs)));
 
 export const recordOf = (resource: Resource): ResourceRecord => ({
   snapshot: resourceSnapshot(resource),
   explicitPrimary: resource.explicitPrimary,
   volumes: resource.devices.map(volumeRecord),
   primaries: resource.connections.filter(isOrWasPrimary).map(({ peerNodeId }) => peerNodeId),
-  votes: resource.connections.filter(hasOurVote).map(({ peerNodeId }) => peerNodeId),
+  votes: votesOf(resource),
+  leftDisks: nodesIn(resource.leftDisks).filter((node) => resource.connectionTo(node) === undefined),
 });
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>

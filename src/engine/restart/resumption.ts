@@ -4,6 +4,7 @@ import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { isConnected, isOpenForWriting } from '../facts/derived';
 import { type Host } from '../host';
 import { type Connection, type Resource } from '../model/objects';
+import { nodesIn } from '../node-mask';
 import { type TimerHandle } from '../ports';
 import { noteWhyPrimary } from '../roles/set-role';
 import { canServe } from './await-peer';
@@ -16,7 +17,7 @@ import {
   recallVotes,
   regainTiebreaker,
 } from './recall-state';
-import { isInUse, isOpen, type ResourceRecord } from './resource-record';
+import { isInUse, isOpen, type ResourceRecord, votesOf } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
 
@@ -53,6 +54,7 @@ export class Resumption {
   private readonly data: SameData;
   private readonly unsubscribe: () => void;
   private stage: Stage = { kind: 'setting-up' };
+  private hasRecalled = false;
   private hasPromoted = false;
   private timer: TimerHandle | undefined;
 
@@ -72,8 +74,10 @@ export class Resumption {
   }
   /** What the next daemon resumes from, if this one crashes first. */
   get recordForCrash(): ResourceRecord {
-    const { attachedAnew, mayHaveAgreedToPromotion } = this.data;
-    return { ...this.record, attachedAnew: [...attachedAnew], missedPromotion: mayHaveAgreedToPromotion };
+    const { attachedAnew, mayHaveAgreedToPromotion: missedPromotion } = this.data;
+    const resource = this.hasRecalled ? this.resource : undefined;
+    const voting = resource && { votes: votesOf(resource), leftDisks: nodesIn(resource.leftDisks) };
+    return { ...this.record, ...voting, attachedAnew: [...attachedAnew], missedPromotion };
   }
   private get wasPrimary(): boolean {
     return this.record.snapshot.info.role === Role.Primary;
@@ -108,6 +112,7 @@ export class Resumption {
         data.giveUp(`the disk of minor ${device.minor} has failed, and may lack unflushed writes`);
     }
     recallVotes(resource, this.record);
+    this.hasRecalled = true;
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
     if (!this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);

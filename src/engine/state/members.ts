@@ -6,7 +6,7 @@ import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
 import { type Device, directlyConnected, ownNode, type PeerDevice, type Resource } from '../model/objects';
 import { type DeviceChange, type StateChange } from '../model/state-change';
-import { complement, hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 
 export function setMembers(resource: Resource, members: NodeMask): void {
   const before = resource.members;
@@ -31,13 +31,12 @@ export function setMembers(resource: Resource, members: NodeMask): void {
 export function updateMembers(change: StateChange, options: ChangeOptions): void {
   const { resource } = change;
   const isQuorate = change.devices.every((node) => node.new.haveQuorum);
-  let members = (options.twopc !== true || isQuorate ? options.reachable : undefined) ?? resource.members;
-  for (const link of change.links) {
-    if (link.old.cstate < ConnectionState.Connected && link.new.cstate === ConnectionState.Connected) {
-      members |= nodeBit(link.connection.peerNodeId);
-    }
-  }
-  setMembers(resource, members);
+  const members = (options.twopc !== true || isQuorate ? options.reachable : undefined) ?? resource.members;
+  const { Connected } = ConnectionState;
+  const joining = change.links.filter((link) => link.old.cstate < Connected && link.new.cstate === Connected);
+  const joined = nodesOf(joining.map(({ connection }) => connection));
+  resource.leftDisks &= ~joined;
+  setMembers(resource, members | joined);
 }
 
 /**

@@ -1,7 +1,7 @@
 /** The only writer of `Resource.keepsVoteFor` and `leftOut` (facts/tiebreaker-vote.ts). */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
-import { type Connection, type Resource } from '../model/objects';
+import { type Connection, type Resource, wantsBitmap } from '../model/objects';
 import { complement, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';
 
 /** The disk state of a connecting peer is known only from its handshake. */
@@ -13,11 +13,16 @@ const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
 /** Called before the session ends. After an orderly disconnect, a two-phase commit, the remaining disks no longer count this peer. */
 export function keepVoteForLostPeer(connection: Connection): void {
   const { resource, peerNodeId, leftInOrder } = connection;
+  if (leftInOrder) noteLeftDisk(connection);
   const stays = (other: Connection): boolean =>
     other !== connection && other.now.cstate === ConnectionState.Connected && hasGoodDisk(other);
   const isGiven = leftInOrder && resource.connections.some(stays);
   const kept = hasQuorumWithUs(connection) && !isGiven ? nodeBit(peerNodeId) : NO_NODES;
   keepVotes(resource, (resource.keepsVoteFor & ~nodeBit(peerNodeId)) | kept);
+}
+
+export function noteLeftDisk({ resource, peerNodeId, peerDevices }: Connection): void {
+  if (peerDevices.some(wantsBitmap)) resource.leftDisks |= nodeBit(peerNodeId);
 }
 
 export function keepVotes(resource: Resource, nodes: NodeMask): void {

@@ -428,6 +428,26 @@ test.each([
   ],
   [
     'two-disks-client',
+    'idle; cut b c,; cut a c,; crash c, 20 ms; del-peer a b, 100 ms; cut a b,; adjust a, 100 ms; heal a c, 3000 ms; busy',
+  ],
+  [
+    'tiebreaker',
+    'connect-int 1; stop-service; cut b c,; cut a c,; crash a, 300 ms; disconnect a b, 20 ms; cut a b,; crash a, 20 ms; heal a c, 12000 ms; start-service; power-off a; up a',
+  ],
+  [
+    'two-disks-client',
+    'connect-int 1; idle; cut b c,; cut a c,; crash a, 300 ms; disconnect a b, 20 ms; cut a b,; crash a, 3500 ms; heal a c, 12000 ms; busy',
+  ],
+  [
+    'tiebreaker-linstor',
+    'connect-int 1; idle; cut b c,; crash c, 1200 ms; crash b,; cut a b, 300 ms; cut a c,; crash c, 20 ms; heal b c, 12000 ms; busy',
+  ],
+  [
+    'tiebreaker-linstor',
+    'connect-int 1; stop-service; crash b,; cut a b,; cut b c, 500 ms; del-peer c a, 100 ms; heal b c, 12000 ms; expect b quorum no; adjust c',
+  ],
+  [
+    'two-disks-client',
     'slow-disk a 1.8,; wait, 5.3 ms; crash c, until change 2; hold c a, until partial-write 1; pull b; crash c; isolate b; mend b; heal a c',
   ],
   [
