@@ -39,7 +39,7 @@ function unconfiguredPeer({ resource }: Device, slotFlags: number, node: number,
   return {
     connected: false,
     pdsk: DiskState.DUnknown,
-    intentionalDiskless: (slotFlags & PeerFlag.DEVICE_SEEN) === 0,
+    intentionalDiskless: (slotFlags & (PeerFlag.DEVICE_SEEN | PeerFlag.HAVE_BITMAP)) === 0,
     tiebreaker: true,
     allowRemoteRead: true,
     slotOutdated: (slotFlags & PeerFlag.OUTDATED) !== 0,

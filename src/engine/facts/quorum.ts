@@ -6,7 +6,7 @@ export interface QuorumPeer {
   /** repl > Off: the peer is reachable now. */
   readonly connected: boolean;
   readonly pdsk: DiskState;
-  /** Configured (or, unconfigured, never seen) without a disk. */
+  /** Configured without a disk; or unconfigured, never seen with one, and without a bitmap. */
   readonly intentionalDiskless: boolean;
   readonly tiebreaker: boolean;
   readonly allowRemoteRead: boolean;

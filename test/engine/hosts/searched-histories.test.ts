@@ -447,6 +447,10 @@ test.each([
     'connect-int 1; stop-service; crash b,; cut a b,; cut b c, 500 ms; del-peer c a, 100 ms; heal b c, 12000 ms; expect b quorum no; adjust c',
   ],
   [
+    'five-disks-linstor',
+    'power-off d,; power-off e, 13000 ms; replace a, 3000 ms; del-peer a d, 100 ms; del-peer a e, 1000 ms; cut a c,; cut b c, 3000 ms; wait, 1000 ms; power-off a,; power-off b, 1000 ms; up d,; up e, 15000 ms; up a,; up b',
+  ],
+  [
     'two-disks-client',
     'slow-disk a 1.8,; wait, 5.3 ms; crash c, until change 2; hold c a, until partial-write 1; pull b; crash c; isolate b; mend b; heal a c',
   ],
