@@ -458,6 +458,14 @@ test.each([
     'tiebreaker-io-error',
     'manager b; volumes 2; load seed=23; detach b; kill b,; attach b, 0.25 ms; isolate c',
   ],
+  [
+    'two-disks-client-io-error',
+    'lag a b 67,; lag a c 34 data,; lag b a 39 data,; lag b c 38 control,; lag c a 16 data,; reload c, 23 ms; crash b',
+  ],
+  [
+    'two-disks-client-linstor',
+    'load seed=550 later=6 flushes=0.03 sectors=40 scatter=0.3 scattered=1024; wait, 0.61 ms; invalidate a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
