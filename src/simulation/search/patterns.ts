@@ -38,9 +38,14 @@ export const PATTERNS: readonly (readonly Move[])[] = [
   ],
   // A write reaches only some disks, and these go away or are overwritten.
   [
-    { verbs: SILENCES, aims: ['primary'], then: 'soon' },
+    { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
     { verbs: [...LEAVES, 'pull', 'crash'], aims: ['ahead'], then: 'written' },
     { verbs: OVERWRITES, aims: ['ahead', 'behind'], then: 'written' },
+  ],
+  // A write waits for one disk, and the Primary loses the other for a moment.
+  [
+    { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
+    { verbs: ['crash', 'reset', 'half-reset'], aims: ['ahead'], then: 'written' },
   ],
   // A node that has lost the Primary, and does not know, overwrites another.
   [

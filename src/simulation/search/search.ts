@@ -34,8 +34,9 @@ export interface SearchOptions {
   readonly limits: readonly Limits[];
 }
 
-/** A history on three nodes takes a third of the time. */
-const turnsOf = (settings: readonly string[]): number => (settings.includes('hosts 3') ? 4 : 1);
+/** A history on three nodes takes a third of the time. Most findings have a diskless Primary. */
+const turnsOf = (settings: readonly string[]): number =>
+  (settings.includes('hosts 3') ? 4 : 1) * (settings.includes('manager a') ? 1 : 2);
 
 /** History number `index` of a seed, if it has a finding. */
 export function searchOne(options: SearchOptions, index: number): Found | undefined {
