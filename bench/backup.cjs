@@ -14,6 +14,7 @@ const { performance } = require('node:perf_hooks');
 const { setTimeout: pause } = require('node:timers/promises');
 const { parseArgs } = require('node:util');
 const { Lab, median, ratio, row, udrbd } = require('./lab.cjs');
+const { fioJobs } = require('./probes.cjs');
 
 const given = (otherwise) => ({ type: 'string', default: otherwise });
 const { values } = parseArgs({
@@ -36,11 +37,7 @@ const lab = pair.command;
 const backupWords = ['backup', '--scratch', folder, 'r0'];
 const JOBS = ['backup', 'scrub'].filter((job) => job.startsWith(values.job));
 
-function fio(...job) {
-  const uri = `nbd+unix:///?socket=${directory}/alpha/run/drbd0.sock`;
-  const output = run('fio', '--name=job', '--ioengine=nbd', `--uri=${uri}`, '--output-format=json', ...job);
-  return JSON.parse(output.slice(output.indexOf('{'))).jobs[0].write;
-}
+const fio = (...job) => fioJobs('--name=job', ...pair.nbd(), ...job)[0].write;
 
 async function withLab(size, use) {
   lab('up', '--size', size, '--option', 'verify-alg=sha256');

@@ -10,6 +10,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
 const { Lab, median, ratio, row } = require('./lab.cjs');
+const { fioJobs } = require('./probes.cjs');
 
 const given = (otherwise) => ({ type: 'string', default: otherwise });
 const { values } = parseArgs({
@@ -28,11 +29,8 @@ const JOBS = {
 /** In the order of their making. */
 const undo = [];
 
-function fio(directory, ...job) {
-  const uri = `nbd+unix:///?socket=${directory}/alpha/run/drbd0.sock`;
-  const fixed = ['--name=job', '--ioengine=nbd', `--uri=${uri}`, '--output-format=json', '--end_fsync=1'];
-  const output = run('fio', ...fixed, ...job);
-  const [{ read, write }] = JSON.parse(output.slice(output.indexOf('{'))).jobs;
+function fio(lab, ...job) {
+  const [{ read, write }] = fioJobs('--name=job', ...lab.nbd(), '--end_fsync=1', ...job);
   return { rate: read.iops + write.iops, writes: write.total_ios };
 }
 
@@ -46,14 +44,13 @@ function setUp(type, ...options) {
   run(`mkfs.${type}`, '-q', ...options, loop);
   run('mount', loop, mounted);
   undo.push(() => run('umount', mounted));
-  const directory = path.join(mounted, 'lab');
-  const lab = new Lab(directory);
+  const lab = new Lab(path.join(mounted, 'lab'));
   lab.command('up', '--size', `${values.mebibytes}M`);
   undo.push(() => lab.command('down'));
   lab.usePlainDaemons();
   lab.on('alpha', 'drbdadm', 'primary', 'r0');
-  fio(directory, ...JOBS['1 MiB writes']);
-  return { directory, mounted, stat: `/sys/block/${path.basename(loop)}/stat` };
+  fio(lab, ...JOBS['1 MiB writes']);
+  return { lab, mounted, stat: `/sys/block/${path.basename(loop)}/stat` };
 }
 
 /** KiB written and flushes so far (Documentation/block/stat.rst of Linux). */
@@ -65,7 +62,7 @@ function counters({ mounted, stat }) {
 
 function measure(side, job) {
   const before = counters(side);
-  const { rate, writes } = fio(side.directory, ...job, '--time_based', `--runtime=${values.seconds}`);
+  const { rate, writes } = fio(side.lab, ...job, '--time_based', `--runtime=${values.seconds}`);
   const [kibibytes, flushes] = counters(side).map((count, index) => (count - before[index]) / writes / 2);
   return { rate, kibibytes, flushes };
 }

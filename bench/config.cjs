@@ -1,27 +1,22 @@
 'use strict';
-// drbdadm on generated configurations against the real one, in turns in one run: P1 and P3 to P6 of docs/performance.md.
+// drbdadm on generated configurations against the real one, in turns in one run.
 // Usage: node bench/config.cjs [--runs N] [--sizes 10,1000,10000] [--real PATH]; needs a built dist/.
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { spawnSync } = require('node:child_process');
+const { argument, median } = require('./lab.cjs');
 
 const root = path.dirname(__dirname);
-const option = (name, otherwise) => {
-  const at = process.argv.indexOf(name);
-  return at < 0 ? otherwise : process.argv[at + 1];
-};
-const runs = Number(option('--runs', '5'));
-const sizes = option('--sizes', '10,1000,10000').split(',').map(Number);
-const real = option('--real', '/usr/sbin/drbdadm');
+const runs = Number(argument('runs', '5'));
+const sizes = argument('sizes', '10,1000,10000').split(',').map(Number);
+const real = argument('real', '/usr/sbin/drbdadm');
 const commands = [['sh-resources'], ['-d', 'up', 'all'], ['dump']];
 
 if (!fs.existsSync(path.join(root, 'dist/drbdadm.cjs'))) {
   process.stderr.write('dist/drbdadm.cjs is missing: run node scripts/build.cjs first\n');
   process.exit(1);
 }
-// Node 20 reads this file at every start, which is not what is compared here.
-delete process.env.NODE_EXTRA_CA_CERTS;
 const hasReal = fs.existsSync(real);
 if (!hasReal)
   process.stderr.write(`SKIPPED: no ${real}: own numbers only, no ratios, outputs not compared\n`);
@@ -84,10 +79,6 @@ function sameOutput(ours, theirs) {
   return comparable(ours) === comparable(theirs);
 }
 
-function median(list, field) {
-  return list.map((each) => each[field]).sort((a, b) => a - b)[Math.floor(list.length / 2)];
-}
-
 function line(label, ours, theirs) {
   const cells = [];
   for (const [field, unit, digits] of [
@@ -95,8 +86,8 @@ function line(label, ours, theirs) {
     ['cpu', 'ms', 0],
     ['rss', 'MB', 0],
   ]) {
-    const own = median(ours, field);
-    const other = theirs.length === 0 ? NaN : median(theirs, field);
+    const own = median(ours.map((each) => each[field]));
+    const other = theirs.length === 0 ? NaN : median(theirs.map((each) => each[field]));
     const ratio = !(own / other < 1e4) ? '' : ` / ${other.toFixed(digits)} = ${(own / other).toFixed(2)}`;
     cells.push(`${field} ${own.toFixed(digits)} ${unit}${ratio}`);
   }
@@ -110,8 +101,6 @@ process.stdout.write(
   `Node ${process.version}, ${os.cpus().length} processors, ${runs} runs each, medians, ours / real\n`,
 );
 run([...ours, '--version']);
-for (let i = 0; i < 300 && !fs.existsSync(path.join(folder, 'udrbd/drbdadm.state')); i++)
-  spawnSync('sleep', ['0.1']);
 for (const size of sizes) {
   const file = path.join(folder, `${size}.conf`);
   fs.writeFileSync(file, configuration(size));
@@ -130,7 +119,7 @@ for (const size of sizes) {
     line(`${size} ${command.join(' ')}`, own, other);
   }
 }
-// P1: what ten resources cost on top of Node itself.
+// What ten resources cost on top of Node itself.
 const ten = path.join(folder, 'ten.conf');
 fs.writeFileSync(ten, configuration(10));
 const small = [];

@@ -1,12 +1,12 @@
 'use strict';
 // One daemon with many resources of two peers: time of the queries, cost of one more resource, memory per resource.
 // node bench/control-scale.cjs [resources]   (build first)
-const { spawnSync } = require('node:child_process');
 const { performance } = require('node:perf_hooks');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { median } = require('./lab.cjs');
+const { endDaemon, median, pidIn } = require('./lab.cjs');
+const { statusOf, timed, timesOf } = require('./probes.cjs');
 const esbuild = require('esbuild');
 
 const root = path.dirname(__dirname);
@@ -56,29 +56,15 @@ async function add(index) {
   return performance.now() - start;
 }
 
-const pid = () => fs.readFileSync(path.join(process.env.UDRBD_RUN_DIR, 'drbdd.pid'), 'latin1').trim();
-const resident = () => Number(/VmRSS:\s+(\d+)/.exec(fs.readFileSync(`/proc/${pid()}/status`, 'latin1'))[1]);
-
-/** Processor time of the daemon so far, ms; clock ticks of 10 ms. */
-function daemonTime() {
-  const words = fs.readFileSync(`/proc/${pid()}/stat`, 'latin1').split(') ')[1].split(' ');
-  return (Number(words[11]) + Number(words[12])) * 10;
-}
+const pid = () => pidIn(process.env.UDRBD_RUN_DIR);
+const resident = () => statusOf(pid(), 'VmRSS');
+const daemonTime = () => timesOf(pid()).cpu;
 
 function query(...words) {
-  const script = 'TIMEFORMAT="%3U %3S"; time "$@" >/dev/null 2>/dev/null; exit $?';
   const before = daemonTime();
-  const start = performance.now();
-  const program = [process.execPath, path.join(root, 'bin/drbdsetup'), ...words];
-  const { status, stderr } = spawnSync('/bin/bash', ['-c', script, 'bash', ...program], {
-    encoding: 'utf8',
-    // Bash reads its user's start-up files where standard input is a socket, as Node's is.
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  const wall = performance.now() - start;
-  const [user = NaN, system = NaN] = stderr.trim().split(/\s+/).map(Number);
-  const cpu = `${(1000 * (user + system)).toFixed(0)} ms, daemon ${daemonTime() - before} ms`;
-  process.stdout.write(`${words.join(' ')}: ${wall.toFixed(0)} ms, processor ${cpu}, exit ${status}\n`);
+  const { status, wall, cpu } = timed([process.execPath, path.join(root, 'bin/drbdsetup'), ...words]);
+  const times = `${cpu.toFixed(0)} ms, daemon ${daemonTime() - before} ms`;
+  process.stdout.write(`${words.join(' ')}: ${wall.toFixed(0)} ms, processor ${times}, exit ${status}\n`);
 }
 
 async function main() {
@@ -103,7 +89,7 @@ async function main() {
   query('events2', '--now');
   query('show');
   query('role', 'r1');
-  process.kill(Number(pid()), 'SIGTERM');
+  endDaemon(process.env.UDRBD_RUN_DIR);
   fs.rmSync(folder, { recursive: true, force: true });
 }
 main().catch((error) => {

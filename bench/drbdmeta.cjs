@@ -7,21 +7,18 @@ const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { spawnSync } = require('node:child_process');
-const { median } = require('./lab.cjs');
+const { argument, median } = require('./lab.cjs');
 
 const root = path.dirname(__dirname);
 const OURS = [process.execPath, path.join(root, 'bin/drbdmeta')];
 const THEIRS = ['/usr/sbin/drbdmeta'];
 const quick = process.argv.includes('--quick');
-const at = process.argv.indexOf('--folder');
-const folder = fs.mkdtempSync(path.join(at < 0 ? os.tmpdir() : process.argv[at + 1], 'drbdmeta-bench-'));
+const folder = fs.mkdtempSync(path.join(argument('folder', os.tmpdir()), 'drbdmeta-bench-'));
 const GIB = 2 ** 30;
 // 16 TiB less a block is the largest file of ext4.
 const target = process.argv.includes('--target');
 const at16 = 16384 * GIB - 4096;
-const [onlySize, onlyPeers] = process.argv.includes('--only')
-  ? process.argv[process.argv.indexOf('--only') + 1].split(':').map(Number)
-  : [];
+const [onlySize, onlyPeers] = argument('only')?.split(':').map(Number) ?? [];
 const SIZES = onlySize
   ? [Math.min(onlySize * GIB, at16)]
   : target

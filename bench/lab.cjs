@@ -22,6 +22,22 @@ function ratio(above, below) {
   return `${median(each).toFixed(2)} (${Math.min(...each).toFixed(2)} to ${Math.max(...each).toFixed(2)})`;
 }
 
+const pidIn = (runDirectory) => Number(fs.readFileSync(path.join(runDirectory, 'drbdd.pid'), 'latin1'));
+
+function endDaemon(runDirectory) {
+  if (!fs.existsSync(path.join(runDirectory, 'drbdd.pid'))) return;
+  const pid = pidIn(runDirectory);
+  process.kill(pid, 'SIGTERM');
+  execFileSync('sh', ['-c', `while [ -e /proc/${pid}/exe ]; do sleep 0.05; done`]);
+}
+
+/** The daemon starts the resident process when it has been asked a few times. */
+function awaitResident(runDirectory, ask) {
+  for (let i = 0; i < 5; i++) ask();
+  for (let i = 0; i < 300 && !fs.existsSync(path.join(runDirectory, 'resident/call')); i++)
+    execFileSync('sleep', ['0.1']);
+}
+
 class Lab {
   /** `program`: the udrbd of this build, or of another. */
   constructor(directory, variables = {}, program = udrbd) {
@@ -34,7 +50,12 @@ class Lab {
   };
   on = (host, ...words) => this.command('exec', host, '--', ...words);
   runFile = (host, name) => path.join(this.directory, host, 'run', name);
-  pid = (host) => Number(fs.readFileSync(this.runFile(host, 'drbdd.pid'), 'latin1'));
+  pid = (host) => pidIn(this.runFile(host, ''));
+  /** The options of a fio job on alpha's export. */
+  nbd = (minor = 0) => [
+    '--ioengine=nbd',
+    `--uri=nbd+unix:///?socket=${this.runFile('alpha', `drbd${minor}.sock`)}`,
+  ];
 
   /** A daemon that finds the folder `failures` can be told to fail, and so keeps what its disks held before. This one does not. */
   startPlain = (host) => {
@@ -46,14 +67,12 @@ class Lab {
   };
   usePlainDaemons(hosts = ['alpha', 'beta']) {
     for (const host of hosts) {
-      const pid = this.pid(host);
       this.on(host, 'drbdadm', 'down', 'all');
-      process.kill(pid, 'SIGTERM');
-      execFileSync('sh', ['-c', `while [ -e /proc/${pid}/exe ]; do sleep 0.05; done`]);
+      endDaemon(this.runFile(host, ''));
       this.startPlain(host);
     }
     for (const host of hosts) this.on(host, 'drbdadm', 'wait-connect', 'all');
   }
 }
 
-module.exports = { argument, Lab, median, ratio, row, udrbd };
+module.exports = { argument, awaitResident, endDaemon, Lab, median, pidIn, ratio, row, udrbd };

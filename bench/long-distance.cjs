@@ -22,6 +22,7 @@ const { performance } = require('node:perf_hooks');
 const { setTimeout: pause } = require('node:timers/promises');
 const { parseArgs } = require('node:util');
 const { Lab, median } = require('./lab.cjs');
+const { statusOf, timesOf } = require('./probes.cjs');
 
 const MIB = 2 ** 20;
 const [SIZE, RATE, DELAY] = [96 * MIB, 20e6 / 8, 50];
@@ -236,11 +237,10 @@ async function site(index, plugin) {
   ctl(`set plugin r0 0 ${plugin}`);
   own.end = () => {
     const pid = fs.readFileSync(path.join(env.UDRBD_RUN_DIR, 'drbd-proxy.pid'), 'latin1').trim();
-    const peak = Number(/VmHWM:\s*(\d+)/.exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
-    const ticks = fs.readFileSync(`/proc/${pid}/stat`, 'latin1').split(' ').slice(13, 15);
+    const [peak, { cpu }] = [statusOf(pid, 'VmHWM'), timesOf(pid)];
     ctl('shutdown');
     server.close();
-    return `${Math.round(peak / 1024)} MiB and ${(Number(ticks[0]) + Number(ticks[1])) / 100} s of CPU`;
+    return `${Math.round(peak / 1024)} MiB and ${cpu / 1000} s of CPU`;
   };
   return own;
 }

@@ -23,6 +23,7 @@ const { performance } = require('node:perf_hooks');
 const path = require('node:path');
 const { execFileSync, spawn, spawnSync } = require('node:child_process');
 const { argument, Lab, median, udrbd } = require('./lab.cjs');
+const { statusOf, timesOf } = require('./probes.cjs');
 
 if (process.argv.includes('--help')) {
   process.stdout.write(
@@ -374,21 +375,16 @@ const groups = [
 
 // --- measuring
 
-/** Microseconds so far, ended threads included. `field`: of /proc/PID/stat, behind the name. */
-const time = (pids, field) =>
-  pids.reduce((sum, pid) => {
-    const fields = fs.readFileSync(`/proc/${pid}/stat`, 'latin1').split(') ')[1].split(' ');
-    return sum + Number(fields[field]) * 10000;
-  }, 0);
-const [USER, SYSTEM] = [11, 12];
-const cpu = (pids) => time(pids, USER) + time(pids, SYSTEM);
+/** Microseconds so far. */
+const time = (pids, part) => pids.reduce((sum, pid) => sum + 1000 * timesOf(pid)[part], 0);
+const cpu = (pids) => time(pids, 'cpu');
 /** By thread. Those that end meanwhile take their counts along. */
 function wakeUps(pids) {
   const threads = pids.flatMap((pid) => fs.readdirSync(`/proc/${pid}/task`));
   return new Map(
     threads.flatMap((thread) => {
       try {
-        return [[thread, status(thread, 'voluntary_ctxt_switches')]];
+        return [[thread, statusOf(thread, 'voluntary_ctxt_switches')]];
       } catch {
         return [];
       }
@@ -401,8 +397,8 @@ function counters({ pids }) {
   const disk = fs.existsSync(file) ? fs.readFileSync(file, 'latin1').trim().split(/\s+/).map(Number) : [];
   const mainThreads = pids.map((pid) => `${pid}/task/${pid}`);
   return {
-    'us user': time(pids, USER),
-    'us kernel': time(pids, SYSTEM),
+    'us user': time(pids, 'user'),
+    'us kernel': time(pids, 'system'),
     'us main threads': cpu(mainThreads),
     // The kernel counts a flush as a write, too.
     ...(disk.length > 0 && { 'disk writes': disk[4] - disk[15], 'disk flushes': disk[15] }),
@@ -441,8 +437,6 @@ function profile(server, kind) {
     .map(([name, value]) => `${(value / operations).toFixed(1)} ${name}`)
     .join(', ');
 }
-const status = (pid, name) =>
-  Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
 
 const deviceOf = ({ target }) =>
   target.find((word) => word.startsWith('--filename=')).slice('--filename='.length);
@@ -587,7 +581,7 @@ function run({ key, needs, servers, rows }) {
     else compare(name, kind, pair);
   }
   for (const [name, server] of running) {
-    const peaks = (server?.pids ?? []).map((pid) => (status(pid, 'VmHWM') / 1024).toFixed(0));
+    const peaks = (server?.pids ?? []).map((pid) => (statusOf(pid, 'VmHWM') / 1024).toFixed(0));
     if (peaks.length > 0) process.stderr.write(`${key}, ${name}: peak memory ${peaks.join(', ')} MiB\n`);
   }
 }

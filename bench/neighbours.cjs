@@ -7,50 +7,29 @@
  */
 const fs = require('node:fs');
 const path = require('node:path');
-const { execFileSync } = require('node:child_process');
+const { Lab } = require('./lab.cjs');
+const { fioJobs } = require('./probes.cjs');
 
 const count = Number(process.argv[2] ?? 50);
 const folder = fs.mkdtempSync(path.join(process.argv[3] ?? '/dev/shm', 'udrbd-bench-'));
 const HOSTS = ['alpha', 'beta'];
 const minors = Array.from({ length: count }, (_, minor) => minor);
-const [MIB, PORT, ROUNDS] = [128, 10940, 3];
+const [MIB, ROUNDS] = [128, 3];
 const disk = (host, minor) => `${folder}/${host}-${minor}.img`;
+const lab = new Lab(path.join(folder, 'lab'));
+const { on } = lab;
 
-function on(host, program, ...words) {
-  const own = {
-    __DRBD_NODE__: host,
-    UDRBD_RUN_DIR: `${folder}/${host}`,
-    UDRBD_CONFIG: `${folder}/drbd.conf`,
-  };
-  const options = { env: { ...process.env, ...own }, stdio: 'pipe' };
-  return execFileSync(path.join(__dirname, '../bin', program), words, options).toString();
-}
 function setUp() {
-  const section = (minor) => (host, id) =>
-    `on ${host} { node-id ${id}; address 127.0.0.${id + 1}:${PORT + minor}; disk ${disk(host, minor)}; }`;
-  const resource = (minor) =>
-    `resource r${minor} { device minor ${minor}; meta-disk internal; ${HOSTS.map(section(minor)).join(' ')} }`;
-  const global = 'global { usage-count no; cmd-timeout-short 60; }';
-  fs.writeFileSync(`${folder}/drbd.conf`, [global, ...minors.map(resource)].join('\n'));
-  for (const host of HOSTS) {
-    execFileSync('truncate', ['-s', `${MIB + 1}M`, ...minors.map((minor) => disk(host, minor))]);
-    on(host, 'drbdadm', 'create-md', '--force', 'all');
-    on(host, 'drbdadm', 'up', 'all');
-  }
-  on('alpha', 'drbdadm', 'wait-connect', 'all');
-  on('alpha', 'drbdadm', 'new-current-uuid', '--clear-bitmap', 'all');
+  lab.command('up', '--resources', String(count), '--size', `${MIB + 1}M`);
+  const file = path.join(lab.directory, 'drbd.conf');
+  fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace('global {', '$& cmd-timeout-short 60;'));
+  lab.usePlainDaemons();
   on('alpha', 'drbdadm', 'primary', 'all');
 }
 
-const job = (minor, options) =>
-  `--name=r${minor} --ioengine=nbd --uri=nbd+unix:///?socket=${folder}/alpha/drbd${minor}.sock ${options}`.split(
-    ' ',
-  );
-function fio(seconds, ...jobs) {
-  const common = `--thread --time_based --runtime=${seconds} --norandommap --output-format=json`;
-  const text = execFileSync('fio', [...common.split(' '), ...jobs.flat()], { maxBuffer: 2 ** 26 }).toString();
-  return JSON.parse(text.slice(text.indexOf('{'))).jobs;
-}
+const job = (minor, options) => [`--name=r${minor}`, ...lab.nbd(minor), ...options.split(' ')];
+const fio = (seconds, ...jobs) =>
+  fioJobs('--thread', '--time_based', `--runtime=${seconds}`, '--norandommap', ...jobs.flat());
 const RANDOM = '--rw=randwrite --bs=4k --size=8M';
 const rateOfAll = (options) => () =>
   fio(2, ...minors.map((minor) => job(minor, `${RANDOM} ${options}`))).reduce(
@@ -99,10 +78,6 @@ try {
     process.stdout.write(`| ${name} | ${median} ${unit} (${least} to ${most}) |\n`);
   }
 } finally {
-  for (const file of HOSTS.map((host) => `${folder}/${host}/drbdd.pid`).filter((one) => fs.existsSync(one))) {
-    const pid = Number(fs.readFileSync(file, 'latin1'));
-    process.kill(pid);
-    execFileSync('sh', ['-c', `while [ -e /proc/${pid}/exe ]; do sleep 0.05; done`]);
-  }
+  lab.command('down');
   fs.rmSync(folder, { recursive: true, force: true });
 }

@@ -6,7 +6,7 @@ const { performance } = require('node:perf_hooks');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { median } = require('./lab.cjs');
+const { awaitResident, endDaemon, median } = require('./lab.cjs');
 
 const root = path.dirname(__dirname);
 const rounds = Number(process.argv[2] ?? 15);
@@ -56,9 +56,7 @@ function main() {
   const text = Array.from({ length: RESOURCES }, (_, index) => resource(index)).join('');
   fs.writeFileSync(configuration, `global { usage-count no; disable-ip-verification; }\n${text}`);
   time(true, [ours('drbdadm'), '-c', configuration, 'up', 'all']);
-  for (let i = 0; i < 5; i++) time(false, [ours('drbdsetup'), 'status']);
-  for (let i = 0; i < 100 && !fs.existsSync(path.join(runDirectory, 'resident/call')); i++)
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
+  awaitResident(runDirectory, () => time(false, [ours('drbdsetup'), 'status']));
   process.stdout.write(`${RESOURCES} resources, median of ${rounds}, ms: by itself, with the resident\n`);
   for (const [name, words] of cases) {
     const pairs = Array.from({ length: rounds }, () =>
@@ -74,7 +72,6 @@ function main() {
 try {
   main();
 } finally {
-  const pid = path.join(runDirectory, 'drbdd.pid');
-  if (fs.existsSync(pid)) process.kill(Number(fs.readFileSync(pid, 'latin1')), 'SIGTERM');
+  endDaemon(runDirectory);
   fs.rmSync(folder, { recursive: true, force: true });
 }

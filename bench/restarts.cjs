@@ -13,7 +13,8 @@ const { execFile, spawn } = require('node:child_process');
 const { performance } = require('node:perf_hooks');
 const { setTimeout: pause } = require('node:timers/promises');
 const { promisify } = require('node:util');
-const { argument, median, row } = require('./lab.cjs');
+const { argument, endDaemon, median, pidIn, row } = require('./lab.cjs');
+const { statusOf } = require('./probes.cjs');
 
 const rounds = Number(argument('rounds', 3));
 const gib = Number(argument('gib', 100));
@@ -39,7 +40,7 @@ class Cluster {
   mounts = [];
 
   file = (...names) => path.join(this.folder, ...names);
-  pid = (host) => Number(fs.readFileSync(this.file(host, 'run/drbdd.pid'), 'latin1'));
+  pid = (host) => pidIn(this.file(host, 'run'));
   supervisor = async (host) =>
     Number(await run(['pgrep', '-fx', `udrbd-supervisor ${this.file(host, 'run')}`]));
   on = (host, ...words) =>
@@ -117,13 +118,11 @@ class Cluster {
   }
   async end(name) {
     for (const point of this.mounts) await run(['umount', '--lazy', point]);
-    const stop = async (host) => {
-      const pid = this.pid(host);
-      if (logs) fs.copyFileSync(this.file(host, 'run/drbdd.log'), path.join(logs, `${name}-${host}.log`));
-      process.kill(pid, 'SIGTERM');
-      await until(`${host} ends`, () => !fs.existsSync(`/proc/${pid}/exe`));
-    };
-    await Promise.all(HOSTS.filter((host) => fs.existsSync(this.file(host, 'run/drbdd.pid'))).map(stop));
+    for (const host of HOSTS) {
+      const log = this.file(host, 'run/drbdd.log');
+      if (logs && fs.existsSync(log)) fs.copyFileSync(log, path.join(logs, `${name}-${host}.log`));
+      endDaemon(this.file(host, 'run'));
+    }
     await run(['rm', '-rf', '--one-file-system', this.folder]);
   }
 }
@@ -254,8 +253,7 @@ async function measureSupervisor(title, state, cluster) {
   const before = processorTime(pid);
   await pause(IDLE_SECONDS * 1000);
   const share = (processorTime(pid) - before) / (IDLE_SECONDS * 10);
-  const status = fs.readFileSync(`/proc/${pid}/status`, 'latin1');
-  const mib = (field) => (new RegExp(`^${field}:\\s+(\\d+)`, 'm').exec(status)[1] / 1024).toFixed(1);
+  const mib = (field) => (statusOf(pid, field) / 1024).toFixed(1);
   const memory = `${mib('VmRSS')} MiB, ${mib('RssAnon')} of them its own`;
   row(title, `idle supervisor, ${state}`, memory, `${share.toFixed(2)} % of a processor`);
 }

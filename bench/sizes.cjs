@@ -12,6 +12,7 @@ const path = require('node:path');
 const { performance } = require('node:perf_hooks');
 const { execFileSync, spawn } = require('node:child_process');
 const { argument, Lab, median, row, udrbd } = require('./lab.cjs');
+const { statusOf } = require('./probes.cjs');
 
 const gib = argument('gib', '8,64,256').split(',').filter(Boolean).map(Number);
 const tib = Number(argument('tib', 15));
@@ -58,10 +59,7 @@ async function withLab(wishes, action) {
           events.on('close', resolve);
         }),
       socket: runFile('alpha', 'drbd0.sock'),
-      resident(host) {
-        const [, kib] = /^VmRSS:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid(host)}/status`, 'latin1'));
-        return Math.round(Number(kib) / 1024);
-      },
+      resident: (host) => Math.round(statusOf(pid(host), 'VmRSS') / 1024),
     });
   } finally {
     lab('down');

@@ -4,14 +4,13 @@
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { spawnSync } = require('node:child_process');
+const { median } = require('./lab.cjs');
+const { timed } = require('./probes.cjs');
 
 const root = path.dirname(__dirname);
 const rounds = Number(process.argv[2] ?? 25);
 const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'start-up-'));
 const env = { ...process.env, __DRBD_NODE__: 'a', UDRBD_RUN_DIR: folder };
-// Node 20 reads the whole file at every start.
-delete env.NODE_EXTRA_CA_CERTS;
 
 function configuration(resources) {
   const hosts = ['a', 'b', 'c'];
@@ -26,21 +25,6 @@ function configuration(resources) {
   }
   return text;
 }
-
-/** Wall and CPU milliseconds of one run. */
-function run(words) {
-  const script = 'TIMEFORMAT="%3U %3S"; time "$@" >/dev/null 2>/dev/null';
-  const started = process.hrtime.bigint();
-  const { stderr } = spawnSync('/bin/bash', ['-c', script, 'bash', ...words], {
-    env,
-    stdio: ['ignore', 'ignore', 'pipe'],
-  });
-  const wall = Number(process.hrtime.bigint() - started) / 1e6;
-  const [user = NaN, system = NaN] = String(stderr).trim().split(/\s+/).map(Number);
-  return { wall, cpu: 1000 * (user + system) };
-}
-
-const middle = (list) => [...list].sort((a, b) => a - b)[Math.floor(list.length / 2)];
 
 function main() {
   const empty = path.join(folder, 'empty.js');
@@ -57,14 +41,14 @@ function main() {
     ['drbdmeta usage', ours('drbdmeta')],
   ];
   // The first run compiles, the second uses what the first kept.
-  for (const [, words] of rows) for (let i = 0; i < 2; i++) run(words);
+  for (const [, words] of rows) for (let i = 0; i < 2; i++) timed(words, env);
   const results = rows.map(() => []);
-  for (let i = 0; i < rounds; i++) rows.forEach(([, words], row) => results[row].push(run(words)));
+  for (let i = 0; i < rounds; i++) rows.forEach(([, words], row) => results[row].push(timed(words, env)));
   const [base] = results;
   results.forEach((list, row) => {
     const column = (key) => {
-      const value = middle(list.map((result) => result[key]));
-      return `${value.toFixed(1).padStart(8)} ms ${(value / middle(base.map((r) => r[key]))).toFixed(2)}x`;
+      const value = median(list.map((result) => result[key]));
+      return `${value.toFixed(1).padStart(8)} ms ${(value / median(base.map((r) => r[key]))).toFixed(2)}x`;
     };
     process.stdout.write(`${rows[row][0].padEnd(28)} wall${column('wall')}   cpu${column('cpu')}\n`);
   });

@@ -1,14 +1,13 @@
 'use strict';
 // `drbdadm up all` of many resources: ours with its in-process back ends and an answering daemon, against the real
-// drbdadm with /bin/true in place of drbdsetup and drbdmeta (P7). UDRBD_RESIDENT=no: without a resident process.
+// drbdadm with /bin/true in place of drbdsetup and drbdmeta. UDRBD_RESIDENT=no: without a resident process.
 // node bench/up-all.cjs [resources] [rounds] [hosts] [folder]   (build first; the folder of the disks is in memory by
 // default, for the real tool's back ends do no I/O here)
-const { spawnSync } = require('node:child_process');
-const { performance } = require('node:perf_hooks');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
-const { median } = require('./lab.cjs');
+const { awaitResident, endDaemon, median, pidIn } = require('./lab.cjs');
+const { timed, timesOf } = require('./probes.cjs');
 
 const root = path.dirname(__dirname);
 const count = Number(process.argv[2] ?? 100);
@@ -58,36 +57,12 @@ function prepare() {
   for (const name of ['drbdsetup', 'drbdmeta']) fs.symlinkSync('/bin/true', path.join(folder, 'bin', name));
 }
 
-const pid = () => fs.readFileSync(path.join(runDirectory, 'drbdd.pid'), 'latin1').trim();
-/** Processor time of the daemon so far, ms; clock ticks of 10 ms. */
-function daemonTime() {
-  const words = fs.readFileSync(`/proc/${pid()}/stat`, 'latin1').split(') ')[1].split(' ');
-  return (Number(words[11]) + Number(words[12])) * 10;
-}
+const daemonTime = () => timesOf(pidIn(runDirectory)).cpu;
 
-/** Runs a program under the name `name`: { wall, cpu } in ms, both with what it forks. */
-function run(name, [program, ...args], extra = {}) {
-  const script = 'name=$1; shift; (exec -a "$name" "$@" >/dev/null) || exit 1; times';
-  const start = performance.now();
-  const { status, stdout, stderr } = spawnSync('/bin/bash', ['-c', script, 'bash', name, program, ...args], {
-    env: { ...env, PATH: process.env.PATH, ...extra },
-    encoding: 'utf8',
-    maxBuffer: 1 << 28,
-    // Bash reads its user's start-up files where standard input is a socket, as Node's is.
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  const wall = performance.now() - start;
-  if (status !== 0) throw new Error(`${name} ${args.join(' ')}: exit ${status}\n${stderr}`);
-  // The second line of `times`: what the children used, as `0m1.234s 0m0.056s`.
-  const parts = [
-    ...stdout
-      .trim()
-      .split('\n')
-      .at(-1)
-      .matchAll(/(\d+)m([\d.]+)s/g),
-  ];
-  const seconds = parts.reduce((sum, [, minutes, rest]) => sum + Number(minutes) * 60 + Number(rest), 0);
-  return { wall, cpu: seconds * 1000 };
+function run(name, words, extra = {}) {
+  const result = timed(words, { ...env, PATH: process.env.PATH, ...extra }, name);
+  if (result.status !== 0) throw new Error(`${words.join(' ')}: exit ${result.status}\n${result.stderr}`);
+  return result;
 }
 
 function ours() {
@@ -103,21 +78,11 @@ const forking = () =>
     PATH: `${path.join(folder, 'bin')}:${process.env.PATH}`,
   });
 
-/** What the first commands have started in the background is not measured with others. */
-function awaitThat(isThere) {
-  for (let i = 0; i < 300 && !isThere(); i++)
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 100);
-}
-/** The daemon starts it when it has been asked a few times. */
-function awaitResident() {
-  for (let i = 0; i < 5; i++) run('drbdsetup', [path.join(root, 'bin/drbdsetup'), 'status']);
-  awaitThat(() => fs.existsSync(path.join(runDirectory, 'resident/call')));
-}
-
 function main() {
   prepare();
   ours();
-  if (env.UDRBD_RESIDENT !== 'no') awaitResident();
+  if (env.UDRBD_RESIDENT !== 'no')
+    awaitResident(runDirectory, () => run('drbdsetup', [path.join(root, 'bin/drbdsetup'), 'status']));
   const pairs = Array.from({ length: rounds }, () => ({ mine: ours(), real: forking() }));
   process.stdout.write(
     `ours, one after the other: ${pairs.map(({ mine }) => mine.wall.toFixed(0)).join(' ')} ms\n`,
@@ -133,6 +98,6 @@ function main() {
 try {
   main();
 } finally {
-  if (fs.existsSync(path.join(runDirectory, 'drbdd.pid'))) process.kill(Number(pid()), 'SIGTERM');
+  endDaemon(runDirectory);
   fs.rmSync(folder, { recursive: true, force: true });
 }

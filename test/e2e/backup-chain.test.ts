@@ -208,7 +208,7 @@ withQemu(
     await succeeds('beta', `until grep -q 'has not finished' "$UDRBD_RUN_DIR/../disk"; do sleep 0.05; done`);
     restore.child.kill('SIGINT');
     await restore.ends(null, /interrupted. r0\/0 is partly overwritten/);
-    feeder.child.stdin.end('\n');
+    feeder.child.stdin?.end('\n');
     await feeder.ends(0);
     await point(
       'half',

@@ -1,8 +1,8 @@
 /** For tests of backups on real daemons: two hosts, a resource of two volumes, and an empty folder. alpha is Primary. */
-import { type ChildProcessWithoutNullStreams, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { hostEnvironment } from '../../src/lab/lab-host';
+import { Running } from '../running';
 import { Storage } from '../storage';
 import { QuickLab } from './quick-lab';
 
@@ -12,18 +12,11 @@ export const storage = new Storage();
 export let folder = '';
 
 /** A shell script on a host of the lab. */
-export class Script {
-  output = '';
-  readonly child: ChildProcessWithoutNullStreams;
-  readonly status: Promise<number | null>;
-
+export class Script extends Running {
   constructor(host: string, text: string) {
     const restic = { RESTIC_REPOSITORY: 'repository', RESTIC_PASSWORD: 'test', RESTIC_CACHE_DIR: 'cache' };
     const env = { ...hostEnvironment(lab.host(host), lab.configFile), ...restic };
-    this.child = spawn('bash', ['-o', 'pipefail', '-c', text], { cwd: folder, env });
-    for (const stream of [this.child.stdout, this.child.stderr])
-      stream.on('data', (data) => (this.output += data));
-    this.status = new Promise((resolve) => this.child.on('close', resolve));
+    super(['bash', '-o', 'pipefail', '-c', text], { cwd: folder, env });
   }
   async ends(status: number | null, text = /^/): Promise<string> {
     expect({ status: await this.status, output: this.output }).toEqual({

@@ -70,7 +70,7 @@ withPrograms('nbdcopy')('a program reads the moment, whatever is written or zero
   await fails('beta', 'udrbd backup r0 second', /another backup of r0 is running.* second was not written/);
   await fill(2, 2);
   await succeeds('alpha', 'truncate -s 8M zeros && udrbd restore --yes r0/0 zeros');
-  backup.child.stdin.end('\n');
+  backup.child.stdin?.end('\n');
   await backup.ends(0);
   expect([image('after')[3 * MiB], image('after').equals(image('before'))]).toEqual([1, true]);
   expect(fs.readdirSync(folder).sort()).toEqual(['after', 'before', 'zeros']);
@@ -123,7 +123,7 @@ withPrograms('nbdinfo')('a device that grows keeps its backup, and one that shri
   await shrinking.ends(1, /r0\/1 has shrunk/);
   const growing = await begun('nbdinfo --size "$UDRBD_BACKUP_URI_1"', '--unchecked r0');
   await resize('24M');
-  growing.child.stdin.end('\n');
+  growing.child.stdin?.end('\n');
   await growing.ends(0, new RegExp(`^${16 * MiB}$`, 'm'));
 });
 

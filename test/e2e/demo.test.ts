@@ -1,59 +1,35 @@
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
-import path from 'node:path';
+import { type Running } from '../running';
 import { until } from '../until';
 import { daemonsBelow } from './cluster';
+import { LabUser, program } from './lab-user';
 
-const program = path.resolve(__dirname, '../../bin/udrbd');
-
-function startDemo(
-  temporary: string,
-  ...options: readonly string[]
-): {
-  text(): string;
-  interrupt(): void;
-  readonly ended: Promise<number | null>;
-} {
-  const child = spawn(process.execPath, [program, 'demo', ...options], {
-    env: { ...process.env, TMPDIR: temporary },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let text = '';
-  child.stdout.on('data', (chunk: Buffer) => (text += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (text += chunk.toString()));
-  return {
-    text: () => text,
-    interrupt: () => child.kill('SIGINT'),
-    ended: new Promise((resolve) => child.on('close', resolve)),
-  };
-}
-
-let temporary: string;
-beforeEach(() => (temporary = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-demo-test-'))));
+const user = new LabUser();
+const startDemo = (...options: string[]): Running =>
+  user.run([process.execPath, program, 'demo', ...options]);
 afterEach(() => {
-  expect(fs.readdirSync(temporary)).toEqual([]);
-  expect(daemonsBelow(temporary)).toEqual([]);
-  fs.rmSync(temporary, { recursive: true });
+  expect(fs.readdirSync(user.folder)).toEqual([]);
+  expect(daemonsBelow(user.folder)).toEqual([]);
 });
+afterAll(() => user.leave());
 
 test.each([
   ['a configuration of today', [], 'drbdadm primary --force r0'],
   ['that of old tutorials', ['--tutorial'], 'drbdadm -- --overwrite-data-of-peer primary all'],
 ])('with %s the demo replicates, fails over and leaves nothing behind', async (_, options, promotion) => {
-  const demo = startDemo(temporary, ...options);
-  const code = await demo.ended;
-  expect(`${code} ${demo.text()}`).toMatch(/^0 /);
-  expect(demo.text()).toMatch(/ok all \d+ bytes of the device are the same/);
-  expect(demo.text()).toMatch(/ok only what had changed was sent: \d+ of \d+ KiB/);
-  expect(demo.text()).toContain(promotion);
-  expect(demo.text()).toMatch(/All as it should be/);
-  expect(demo.text()).not.toMatch(/WRONG/);
+  const demo = startDemo(...options);
+  const code = await demo.status;
+  expect(`${code} ${demo.output}`).toMatch(/^0 /);
+  expect(demo.output).toMatch(/ok all \d+ bytes of the device are the same/);
+  expect(demo.output).toMatch(/ok only what had changed was sent: \d+ of \d+ KiB/);
+  expect(demo.output).toContain(promotion);
+  expect(demo.output).toMatch(/All as it should be/);
+  expect(demo.output).not.toMatch(/WRONG/);
 });
 
 test('interrupted, it leaves no process and no file', async () => {
-  const demo = startDemo(temporary);
-  await until('a daemon runs', () => daemonsBelow(temporary).length > 0);
-  demo.interrupt();
-  expect(await demo.ended).toBe(130);
+  const demo = startDemo();
+  await until('a daemon runs', () => daemonsBelow(user.folder).length > 0);
+  demo.child.kill('SIGINT');
+  expect(await demo.status).toBe(130);
 });

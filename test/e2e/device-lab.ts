@@ -1,10 +1,10 @@
 /** A lab with block devices, driven by shell commands as its users do. Needs root, /dev/fuse and loop devices. */
-import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
 import { findProgram } from '../../src/daemon/block-device/run-program';
+import { Running } from '../running';
 import { until } from '../until';
 
 export const bin = path.join(__dirname, '../../bin');
@@ -61,7 +61,7 @@ export class DeviceLab {
   }
   private constructor(private readonly variables: Readonly<Record<string, string>>) {}
 
-  attempt(script: string): Promise<Outcome> {
+  async attempt(script: string): Promise<Outcome> {
     const device = (host: string): string => `${this.folder}/lab/${host}/dev/drbd0`;
     const own = { A: device('alpha'), B: device('beta'), UDRBD_LAB: `${this.folder}/lab` };
     const env = {
@@ -70,14 +70,8 @@ export class DeviceLab {
       ...own,
       PATH: `${this.variables.PROGRAMS ?? bin}:${process.env.PATH}`,
     };
-    return new Promise((resolve) =>
-      execFile(
-        'bash',
-        ['-c', `${FUNCTIONS}\n${script}`],
-        { cwd: this.folder, env },
-        (error, stdout, stderr) => resolve({ failed: error !== null, output: stdout + stderr }),
-      ),
-    );
+    const bash = new Running(['bash', '-c', `${FUNCTIONS}\n${script}`], { cwd: this.folder, env });
+    return { failed: (await bash.status) !== 0, output: bash.stdout + bash.stderr };
   }
   /** The output of a script that must succeed. */
   async sh(script: string): Promise<string> {

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { until } from '../until';
 import { daemonsBelow } from './cluster';
-import { LabUser } from './lab-user';
+import { endOf, LabUser } from './lab-user';
 
 const user = new LabUser();
 afterAll(() => user.leave());
@@ -60,20 +60,20 @@ test('jobs run side by side, and one that is killed leaves nothing either', asyn
     marks.every((mark) => fs.existsSync(mark) && fs.statSync(mark).size > 0),
   );
   expect(runs()).toHaveLength(2);
-  jobs[0]?.kill('SIGKILL');
-  jobs[1]?.kill('SIGTERM');
-  expect((await jobs[1]?.ended)?.code).toBe(143);
+  jobs[0]?.child.kill('SIGKILL');
+  jobs[1]?.child.kill('SIGTERM');
+  expect(await jobs[1]?.status).toBe(143);
   await until('the labs are gone', () => runs().length === 0 && daemonsBelow(user.folder).length === 0);
 });
 
 test('what cannot be is said in one sentence, and what is not there is taken down without a word', async () => {
   const nohome = { HOME: '/proc/nohome', XDG_STATE_HOME: '' };
-  const up = await user.start(['up'], nohome).ended;
+  const up = await endOf(user.start(['up'], nohome));
   expect(up).toEqual({
     code: 1,
     text: expect.stringMatching(/^udrbd: Cannot create a lab in \/proc\/nohome\/[^\n]*--dir\.\n$/) as string,
   });
-  expect(await user.start(['down'], nohome).ended).toEqual({ code: 0, text: '' });
+  expect(await endOf(user.start(['down'], nohome))).toEqual({ code: 0, text: '' });
   expect(await user.lab('down', 'nothing')).toEqual({ code: 0, text: '' });
   expect(await user.lab('run', '--hosts', '1', '--', 'no-such-program')).toEqual({
     code: 127,

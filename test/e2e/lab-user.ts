@@ -1,8 +1,8 @@
 /** Somebody who types `udrbd lab` commands. His labs are in a folder of his own. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { Running } from '../running';
 import { daemonsBelow } from './cluster';
 
 export const program = path.resolve(__dirname, '../../bin/udrbd');
@@ -11,33 +11,26 @@ export interface Ended {
   readonly code: number | null;
   readonly text: string;
 }
-export interface Started {
-  readonly pid: number | undefined;
-  kill(signal?: NodeJS.Signals): void;
-  readonly ended: Promise<Ended>;
-}
+export const endOf = async (run: Running): Promise<Ended> => ({ code: await run.status, text: run.output });
 
 export class LabUser {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-user-'));
   readonly env: NodeJS.ProcessEnv = { ...process.env, XDG_STATE_HOME: this.folder, TMPDIR: this.folder };
 
-  start(words: readonly string[], env: NodeJS.ProcessEnv = {}): Started {
-    const child = spawn(process.execPath, [program, 'lab', ...words], {
+  /** Any program, in the user's folder. */
+  run(words: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
+    return new Running(words, {
+      cwd: this.folder,
       env: { ...this.env, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
-    let text = '';
-    child.stdout.on('data', (chunk: Buffer) => (text += chunk.toString()));
-    child.stderr.on('data', (chunk: Buffer) => (text += chunk.toString()));
-    return {
-      pid: child.pid,
-      kill: (signal = 'SIGINT') => child.kill(signal),
-      ended: new Promise((resolve) => child.on('close', (code) => resolve({ code, text }))),
-    };
+  }
+  start(words: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
+    return this.run([process.execPath, program, 'lab', ...words], env);
   }
   /** Runs `udrbd lab ...` to its end. */
   lab(...words: readonly string[]): Promise<Ended> {
-    return this.start(words).ended;
+    return endOf(this.start(words));
   }
   /** What a command says that has to succeed. */
   async must(...words: readonly string[]): Promise<string> {

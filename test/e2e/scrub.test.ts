@@ -1,5 +1,5 @@
 /** `udrbd scrub` on real daemons: three hosts, of which alpha is Primary. The release check repeats the test under load. */
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import {
   readAllScrubRecords,
@@ -11,6 +11,7 @@ import { hostEnvironment } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { type Report } from '../../src/udrbd/scrub/report';
 import { isRelease } from '../depth';
+import { Running } from '../running';
 import { until } from '../until';
 import { block, QuickLab, well } from './quick-lab';
 
@@ -19,18 +20,9 @@ const HOSTS = ['alpha', 'beta', 'gamma'] as const;
 const lab = new QuickLab({ size: (BLOCKS + 256) * BLOCK, option: ['verify-alg=sha256'] });
 jest.setTimeout(120_000);
 
-function start(host: string, script: string) {
-  const env = hostEnvironment(lab.host(host), lab.configFile);
-  const child = spawn('sh', ['-c', `exec ${script}`], { env });
-  const said = { stdout: '', stderr: '' };
-  child.stdout.on('data', (text: Buffer) => (said.stdout += text.toString()));
-  child.stderr.on('data', (text: Buffer) => (said.stderr += text.toString()));
-  const ended = new Promise<{ status: number | null } & typeof said>((resolve) =>
-    child.on('close', (status) => resolve({ status, ...said })),
-  );
-  return { child, ended };
-}
-const run = (host: string, script: string) => start(host, script).ended;
+const start = (host: string, script: string): Running =>
+  new Running(['sh', '-c', `exec ${script}`], { env: hostEnvironment(lab.host(host), lab.configFile) });
+const run = (host: string, script: string) => start(host, script).ended();
 
 const rot = (host: string, at: number, fill = ROT): void => lab.damage(host, [at], fill);
 const rotten = (): string[] => HOSTS.filter((host) => lab.onDisk(host, BLOCKS).includes(ROT));
@@ -189,13 +181,13 @@ test('it goes on after a signal, and through a reload of its daemon', async () =
   const first = start('alpha', 'udrbd scrub r0 --rate 64K');
   await untilBegun();
   first.child.kill('SIGINT');
-  expect(await first.ended).toMatchObject({
+  expect(await first.ended()).toMatchObject({
     status: 1,
     stderr: expect.stringContaining('goes on from there'),
   });
   const second = start('alpha', 'udrbd scrub r0 --repair --rate 1M');
   expect((await run('alpha', 'drbdd --reload')).status).toBe(0);
-  expect(await second.ended).toMatchObject({ status: 0, stderr: expect.stringContaining('going on at') });
+  expect(await second.ended()).toMatchObject({ status: 0, stderr: expect.stringContaining('going on at') });
   expect(rotten()).toEqual([]);
 });
 
@@ -228,7 +220,7 @@ test.each(Array.from({ length: isRelease ? 30 : 1 }, (_, seed) => seed))(
       await device.close();
     };
     await Promise.all([0, 1, 2, 3].map(write));
-    const { status, stdout } = await scrub.ended;
+    const { status, stdout } = await scrub.ended();
     const [volume] = (JSON.parse(stdout) as Report).volumes;
     expect([status, new Set(volume?.repaired.flatMap(({ wrong }) => wrong))]).toEqual([
       0,

@@ -1,9 +1,9 @@
 /** docs/testing-your-software.md, action.yml and the template for GitLab: what they tell users to run is run here. */
-import { spawn, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { type Ended, LabUser } from './lab-user';
+import { type Ended, endOf, LabUser } from './lab-user';
 
 const root = path.resolve(__dirname, '../..');
 const read = (name: string): string => fs.readFileSync(path.join(root, name), 'utf8');
@@ -12,17 +12,8 @@ afterAll(() => user.leave());
 
 const searchPath = `${root}/bin:${path.dirname(process.execPath)}:${process.env.PATH ?? ''}`;
 /** Runs a script as CI does: it ends with the first command that fails. */
-function bash(script: string, env: NodeJS.ProcessEnv = {}): Promise<Ended> {
-  const child = spawn('bash', ['-eo', 'pipefail', '-c', script], {
-    cwd: user.folder,
-    env: { ...user.env, PATH: searchPath, ...env },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
-  let text = '';
-  child.stdout.on('data', (chunk: Buffer) => (text += chunk.toString()));
-  child.stderr.on('data', (chunk: Buffer) => (text += chunk.toString()));
-  return new Promise((resolve) => child.on('close', (code) => resolve({ code, text })));
-}
+const bash = (script: string, env: NodeJS.ProcessEnv = {}): Promise<Ended> =>
+  endOf(user.run(['bash', '-eo', 'pipefail', '-c', script], { PATH: searchPath, ...env }));
 
 describe('the page on testing your software', () => {
   const blocks = [

@@ -1,17 +1,13 @@
 /** One host of ours: a run directory, a disk file and the built programs. */
-import { execFile } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import { dropDaemons } from '../../src/lab/daemons';
 import { NbdClient } from '../../src/lab/nbd-client';
+import { Running } from '../running';
+import { until } from '../until';
 
 const BIN = path.join(__dirname, '../../bin');
-
-export interface Answer {
-  readonly status: number;
-  readonly stdout: string;
-  readonly stderr: string;
-}
 
 export class DaemonHost {
   readonly runDirectory: string;
@@ -26,19 +22,9 @@ export class DaemonHost {
     this.disk = path.join(directory, `${name}.img`);
     this.socket = path.join(this.runDirectory, 'drbd0.sock');
   }
-  ask(program: 'drbdsetup' | 'drbdmeta', ...words: readonly string[]): Promise<Answer> {
+  ask(program: 'drbdsetup' | 'drbdmeta', ...words: readonly string[]): ReturnType<Running['ended']> {
     const env = { ...process.env, UDRBD_RUN_DIR: this.runDirectory, __DRBD_NODE__: this.name };
-    return new Promise((resolve) => {
-      execFile(
-        path.join(BIN, program),
-        words,
-        { env, encoding: 'utf8', timeout: 60_000 },
-        (error, stdout, stderr) => {
-          const status = error === null ? 0 : typeof error.code === 'number' ? error.code : 125;
-          resolve({ status, stdout, stderr });
-        },
-      );
-    });
+    return new Running([path.join(BIN, program), ...words], { env, timeout: 60_000 }).ended();
   }
   /** Output of `drbdsetup WORDS`, which must succeed. */
   async setup(...words: readonly string[]): Promise<string> {
@@ -83,19 +69,9 @@ export class DaemonHost {
     const pid = this.daemonPid();
     fs.writeFileSync(path.join(this.runDirectory, 'no-restart'), '');
     process.kill(pid, 'SIGKILL');
-    while (fs.existsSync(`/proc/${pid}`)) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until('the daemon is gone', () => !fs.existsSync(`/proc/${pid}`));
   }
-  async stop(): Promise<void> {
-    if (!fs.existsSync(path.join(this.runDirectory, 'drbdd.pid'))) return;
-    const pid = this.daemonPid();
-    try {
-      process.kill(pid, 'SIGTERM');
-    } catch {
-      return;
-    }
-    for (let waited = 0; fs.existsSync(`/proc/${pid}`); waited += 50) {
-      if (waited > 8000) process.kill(pid, 'SIGKILL');
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+  stop(): Promise<void> {
+    return dropDaemons([this]);
   }
 }

@@ -1,11 +1,11 @@
 /** Machines for `init` and `join` on this one: each has a name, a loopback address, a configuration and a run directory. */
-import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { dropDaemons } from '../../src/lab/daemons';
 import { freeAddresses } from '../../src/lab/free-addresses';
 import { endDaemons } from '../end-daemons';
+import { Running } from '../running';
 import { until } from '../until';
 
 const BIN = path.resolve(__dirname, '../../bin');
@@ -54,13 +54,10 @@ export class Machines {
     };
   }
 
-  on(host: string, program: string, ...words: readonly string[]): Promise<Result> {
+  async on(host: string, program: string, ...words: readonly string[]): Promise<Result> {
     this.used.add(host);
-    return new Promise((resolve) =>
-      execFile(program, words, { env: this.environment(host), cwd: this.folder }, (error, stdout, stderr) =>
-        resolve({ status: error === null ? 0 : Number(error.code), stdout, output: stdout + stderr }),
-      ),
-    );
+    const run = new Running([program, ...words], { env: this.environment(host), cwd: this.folder });
+    return { status: (await run.status) ?? 128, stdout: run.stdout, output: run.stdout + run.stderr };
   }
   async must(host: string, program: string, ...words: readonly string[]): Promise<string> {
     const { status, stdout, output } = await this.on(host, program, ...words);

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { Cpio } from './cpio';
 import { inLoadOrder, moduleInfo, readModule } from './modules';
-import { fileOf, type GuestPackages, guestPackages, STOCK_KERNEL, unpacked } from './packages';
+import { fileOf, type GuestPackages, guestPackages, unpacked } from './packages';
 
 const VIRTIO = ['virtio_pci', 'virtio_blk', 'virtio_net', 'virtio_console'];
 const DRBD = ['crc32c_generic', 'drbd', 'drbd_transport_tcp', 'drbd_transport_lb-tcp'];
@@ -76,15 +76,6 @@ export function guestImage(drbd9?: string): GuestImage {
   };
 }
 
-/** Adds busybox and modules of a kernel to the archive, and ends it. */
-function withKernel(archive: Cpio, kernel: string, wanted: readonly string[]): BootImage {
-  const modules = fileOf(kernel, 'lib/modules');
-  const [release = ''] = fs.readdirSync(modules);
-  archive.file('bin/busybox', fs.readFileSync(fileOf(unpacked('busybox-static'), 'bin/busybox')));
-  addModules(archive, [path.join(modules, release, 'kernel')], wanted);
-  return { kernel: fileOf(kernel, `boot/vmlinuz-${release}`), initramfs: archive.end() };
-}
-
 /** A guest that has this machine's files, and so Node and udrbd, below /host. Boot it with `hostFiles`. `own`: another kernel's package, unpacked. */
 export function stockImage(
   series: keyof typeof STOCK_KERNELS,
@@ -94,18 +85,9 @@ export function stockImage(
   const archive = new Cpio();
   addScripts(archive, 'host-files');
   const kernel = own ?? unpacked(STOCK_KERNELS[series]);
-  return withKernel(archive, kernel, [...FOR_HOST_FILES, ...wanted]);
-}
-
-/** A guest without an agent. Its shell does `work` once /dev/vda is there. */
-export function imageThatRuns(work: string): BootImage {
-  const archive = new Cpio();
-  const start = `#!/bin/busybox sh
-/bin/busybox --install -s /bin
-export PATH=/bin
-mkdir -p /dev /proc /tmp; mount -t devtmpfs dev /dev; mount -t proc proc /proc
-for module in $(cat /modules/order); do insmod /modules/$module.ko; done
-until [ -b /dev/vda ]; do sleep 0.1; done`;
-  archive.file('init', `${start}\n${work}\npoweroff -f\n`);
-  return withKernel(archive, unpacked(STOCK_KERNEL), []);
+  const modules = fileOf(kernel, 'lib/modules');
+  const [release = ''] = fs.readdirSync(modules);
+  archive.file('bin/busybox', fs.readFileSync(fileOf(unpacked('busybox-static'), 'bin/busybox')));
+  addModules(archive, [path.join(modules, release, 'kernel')], [...FOR_HOST_FILES, ...wanted]);
+  return { kernel: fileOf(kernel, `boot/vmlinuz-${release}`), initramfs: archive.end() };
 }

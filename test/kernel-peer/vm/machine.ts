@@ -1,9 +1,9 @@
 /** A virtual machine from power-on to power-off. It ends by itself when the test process does. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { type Duplex } from 'node:stream';
+import { Running } from '../../running';
 import { until } from '../../until';
 import { Channel, type Framing } from './channel';
 import { type BootImage } from './guest-image';
@@ -34,15 +34,12 @@ export const asOneWord = (script: string): string =>
   `$'${script.replaceAll(/['\\]/g, '\\$&').replaceAll('\n', '\\n')}'`;
 
 export class Machine {
-  private output = '';
-  private readonly ended: Promise<unknown>;
   private readonly monitor: Channel<string>;
   private readonly idlePorts: Channel<Answer>[];
 
-  private constructor(private readonly qemu: ChildProcess) {
-    this.ended = new Promise((resolve) => qemu.on('close', resolve).on('error', resolve));
-    for (const stream of [qemu.stdout, qemu.stderr]) stream?.on('data', (text) => (this.output += text));
-    const [monitor, ...ports] = qemu.stdio.slice(MONITOR_FD) as [Duplex, ...Duplex[]];
+  /** QEMU's standard output is the guest's console. */
+  private constructor(readonly qemu: Running) {
+    const [monitor, ...ports] = qemu.child.stdio.slice(MONITOR_FD) as [Duplex, ...Duplex[]];
     this.monitor = new Channel(monitor, monitorAnswer);
     this.idlePorts = ports.map((port) => new Channel(port, agentAnswer));
   }
@@ -53,7 +50,7 @@ export class Machine {
     fs.writeFileSync(initramfs, image.initramfs);
     const stdio = Array<'pipe'>(MONITOR_FD + 1 + CONTROL_PORTS).fill('pipe');
     const command = [QEMU, ...qemuArguments(hardware, image.kernel, initramfs)];
-    const machine = new Machine(spawn('setpriv', ['--pdeathsig', 'KILL', ...command], { stdio }));
+    const machine = new Machine(new Running(['setpriv', '--pdeathsig', 'KILL', ...command], { stdio }));
     try {
       const greetings = [machine.monitor, ...machine.idlePorts].map((channel) => channel.next());
       await machine.within(BOOT_MS, `boot of ${hardware.name}`, Promise.all(greetings));
@@ -89,8 +86,8 @@ export class Machine {
   }
   /** A power cut: nothing in the guest gets a warning. */
   async powerOff(): Promise<void> {
-    this.qemu.kill('SIGKILL');
-    await this.ended;
+    this.qemu.child.kill('SIGKILL');
+    await this.qemu.status;
   }
 
   private async within<T>(ms: number, what: string, work: Promise<T>): Promise<T> {
@@ -101,7 +98,7 @@ export class Machine {
     try {
       return await Promise.race([work, late]);
     } catch (error) {
-      throw new Error(`${what}\n${String(error)}\n--- console\n${this.output.slice(-4000)}`, {
+      throw new Error(`${what}\n${String(error)}\n--- console\n${this.qemu.output.slice(-4000)}`, {
         cause: error,
       });
     } finally {

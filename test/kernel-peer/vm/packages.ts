@@ -5,7 +5,7 @@ import path from 'node:path';
 
 const CACHE = path.join(__dirname, '../../../node_modules/.cache/kernel-vm');
 /** The smallest kernel that has both DRBD and virtio. */
-export const STOCK_KERNEL = 'linux-image-cloud-amd64';
+const STOCK_KERNEL = 'linux-image-cloud-amd64';
 
 /** Folders with the unpacked packages. */
 export interface GuestPackages {

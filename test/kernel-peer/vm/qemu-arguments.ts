@@ -11,6 +11,8 @@ export interface Hardware {
   readonly name: string;
   /** Images of /dev/vda, /dev/vdb and so on. */
   readonly disks: readonly string[];
+  /** A further disk, which gets the guest's flushes: options of QEMU's driver nbd, as server.type=unix,server.path=SOCKET. */
+  readonly nbd?: string;
   /** Ports of the guest that 127.0.0.1 forwards to; `outside` 0 takes a free one. */
   readonly forwards: readonly { readonly outside: number; readonly inside: number }[];
   /** The guest can read all files of this machine, and has the memory to run its programs. */
@@ -71,6 +73,9 @@ export function qemuArguments(hardware: Hardware, kernel: string, initramfs: str
       'virtio-net-pci,netdev=net,romfile=',
     ],
     ...drives(hardware),
+    ...(hardware.nbd
+      ? ['-blockdev', `driver=nbd,node-name=nbd,${hardware.nbd}`, '-device', 'virtio-blk-pci,drive=nbd']
+      : []),
     ...(hardware.hostFiles ? ['-virtfs', HOST_FILES] : []),
   ];
 }
