@@ -1,6 +1,7 @@
 /*
  * From a fault of the Primary to a client's first commit, with the files of `udrbd init` and PostgreSQL on three Debian hosts.
- *   npm run -s fail-over -- [ROUNDS] [MANAGER]... [power] [link] [disk]
+ *   npx esbuild bench/fail-over.ts --bundle --platform=node --log-level=error \
+ *     --define:__dirname="'$PWD/test/clients'" | node - [ROUNDS] [MANAGER]... [power] [link] [disk]
  * Needs root. UDRBD_REACTOR names the program drbd-reactor, and UDRBD_DEBIAN a root that is made already (test/clients).
  * The hosts share this machine's processors, and their disks are in memory. A hanging disk takes a minute, so it has one round.
  */

@@ -5,10 +5,7 @@ import path from 'node:path';
 
 const root = path.resolve(__dirname, '../..');
 const read = (name: string): string => fs.readFileSync(path.join(root, name), 'utf8');
-const { version, scripts } = JSON.parse(read('package.json')) as {
-  version: string;
-  scripts: Record<string, string>;
-};
+const { version } = JSON.parse(read('package.json')) as { version: string };
 
 test('the programs print the version that a package of them gets, and the chart has that of package.json', () => {
   const printed = execFileSync(path.join(root, 'bin/udrbd'), ['--version'], { encoding: 'utf8' }).trim();
@@ -20,11 +17,15 @@ test('the programs print the version that a package of them gets, and the chart 
 test.each([
   ['chart', 'helm', /--version (0\.\d+\.\d{14}) --app-version \1$/],
   ['image', 'podman', /--build-arg IMAGE_VERSION=(0\.\d+\.\d{14}) -t udrbd:\1 /],
-])("'npm run %s' gives %s the version of the sources", (script, program, expected) => {
-  const said = execFileSync('sh', ['-c', `${program}() { printf %s "$*"; }; ${scripts[script]}`], {
-    cwd: root,
-    encoding: 'utf8',
-  });
+])("'npm run package %s' gives %s the version of the sources", (kind, program, expected) => {
+  const said = execFileSync(
+    'sh',
+    ['-c', `${program}() { printf %s "$*"; }; . scripts/package.sh`, 'sh', kind],
+    {
+      cwd: root,
+      encoding: 'utf8',
+    },
+  );
   expect(said).toMatch(expected);
 });
 
