@@ -17,6 +17,18 @@ test('the README and the manual have the figures of EVIDENCE.md', () => {
   }
 });
 
+test("the README and the users' pages count no histories, seeds or tests by themselves", () => {
+  const ownCounts = (text: string): string[] =>
+    text
+      .replaceAll(/\[[^\]]*\]\([./]*EVIDENCE\.md "[^"]*"\)/g, '')
+      .match(/\d[\d,]* (?:[a-z]+ )?(?:histories|seeds|tests|power cuts)\b/g) ?? [];
+  expect(ownCounts('1,500 new histories, [7 tests](EVIDENCE.md "short")')).toEqual(['1,500 new histories']);
+  const pages = (pagesOfManual(root) as string[]).filter(
+    (file) => !/^docs\/.*\//.test(path.relative(root, file)),
+  );
+  expect(pages.flatMap((file) => ownCounts(fs.readFileSync(file, 'utf8')))).toEqual([]);
+});
+
 const SUITE = { what: 'a search', cases: [/./, 'histories'], part: 'a tenth' };
 const PASS = { name: 'one', isWhole: true, status: 0, cases: 2400, skipped: 0, lacks: [] };
 const [FAIL, PART] = [
