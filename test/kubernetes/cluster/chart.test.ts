@@ -79,6 +79,23 @@ function localVolume(name: string, volumeMode: string): object[] {
   ];
 }
 
+/** The operator's definition of LinstorCluster, with one field of its spec. */
+function linstorClusters(field: string): object {
+  const open = { type: 'object', 'x-kubernetes-preserve-unknown-fields': true };
+  const openAPIV3Schema = { ...open, properties: { spec: { ...open, properties: { [field]: open } } } };
+  return {
+    apiVersion: 'apiextensions.k8s.io/v1',
+    kind: 'CustomResourceDefinition',
+    metadata: { name: 'linstorclusters.piraeus.io' },
+    spec: {
+      group: 'piraeus.io',
+      scope: 'Cluster',
+      names: { kind: 'LinstorCluster', plural: 'linstorclusters' },
+      versions: [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema } }],
+    },
+  };
+}
+
 onMachine('the chart', () => {
   /** After a failure the others would only wait in vain. */
   let broken = false;
@@ -229,5 +246,19 @@ onMachine('the chart', () => {
     await on('cp', 'helm -n udrbd uninstall udrbd');
     await eventually(async () => expect(await kubectl('-n udrbd get pods,roles,jobs -o name')).toBe(''));
     for (const node of NODES) expect(await leftOn(node)).toBe('');
+  });
+
+  step("turns Piraeus's NFS server off, if the operator has one", async () => {
+    // The chart's other objects would need their definitions too.
+    const render = `kubectl apply -f - >&2
+      cp -rT /shared/udrbd /tmp/chart; find /tmp/chart/templates -name '*.yaml' ! -name piraeus-cluster.yaml -delete
+      helm template udrbd /tmp/chart --set image=localhost/udrbd:1 --dry-run=server`;
+    // The API server takes a moment to serve a new kind.
+    const withField = (field: string): Promise<string> =>
+      eventually(() => on('cp', render, JSON.stringify(linstorClusters(field))), 60);
+    const older = await withField('haController');
+    expect(older).toContain('kind: LinstorCluster');
+    expect(older).not.toContain('nfsServer');
+    expect(await withField('nfsServer')).toContain('\n  nfsServer:\n    enabled: false\n');
   });
 });
