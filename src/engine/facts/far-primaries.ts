@@ -36,8 +36,9 @@ export const awaitsPrecedence = ({ now, usesQuorum, twopc, connections }: Resour
       cstate < ConnectionState.Connected && lastPeerRole === Role.Primary,
   );
 
+export const missesPrimary = ({ next }: Resource): boolean =>
+  next.role !== Role.Primary && next.farPrimaries !== NO_NODES;
+
 /** We get the writes of one Primary and miss those of another, although the first reports itself stable. */
-export const missesOnePrimary = ({ next, connections }: Resource): boolean =>
-  next.role !== Role.Primary &&
-  next.farPrimaries !== NO_NODES &&
-  connections.some((connection) => connection.next.peerRole === Role.Primary);
+export const missesOnePrimary = (resource: Resource): boolean =>
+  missesPrimary(resource) && resource.connections.some(({ next }) => next.peerRole === Role.Primary);
