@@ -20,7 +20,13 @@ import { takeStaged } from '../twopc/remote-edit';
 import { noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed, isStale } from '../facts/data-trust';
 import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
-import { attachesEquivalentData, disklessHandshake, isOvertakenBy, staysOlder } from '../handshake/diskless';
+import {
+  attachesEquivalentData,
+  disklessHandshake,
+  isOutvoted,
+  isOvertakenBy,
+  staysOlder,
+} from '../handshake/diskless';
 import { expectBitmap } from '../handshake/expect-bitmap';
 import { afterAbortedHandshake, syncHandshake } from '../handshake/sync-handshake';
 import { hex16, logLine } from '../model/object-log';
@@ -208,7 +214,8 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
-    if (hasNewerUuidThan(peerDevice, device.exposedUuid)) yieldToNewerData(peerDevice);
+    if (hasNewerUuidThan(peerDevice, device.exposedUuid) || isOutvoted(peerDevice))
+      yieldToNewerData(peerDevice);
     return 'retry';
   }
   if (connecting && withholdsVote(peerDevice, state.disk, announced.role)) {

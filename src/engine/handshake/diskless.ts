@@ -67,13 +67,15 @@ export function disklessHandshake(
   if ((uuids.flags & UUID_FLAG.UNUSED_CURRENT) !== 0n) return 'retry';
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
-  // The majority has gone on, so no write can have completed under a UUID that it does not know.
-  if (resource.isPrimary && !device.now.haveQuorum && peerDevice.session.peerQuorate)
-    yieldToNewerData(peerDevice);
+  if (isOutvoted(peerDevice)) yieldToNewerData(peerDevice);
   // Our own disk may know that UUID when it is attached again, and so may a disk that we have not met. Without quorum, our disks may yet be resynced.
   const hasMetAll = device.peerDevices.every((other) => !wantsBitmap(other) || other.uuids !== undefined);
   return device.options.intentionalDiskless && hasMetAll && device.now.haveQuorum ? 'disconnect' : 'retry';
 }
+
+/** We are a Primary that the majority has replaced, so no write can have completed under a UUID that it does not know. */
+export const isOutvoted = ({ resource, device, session }: PeerDevice): boolean =>
+  resource.isPrimary && !device.now.haveQuorum && session.peerQuorate;
 
 const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
   !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));

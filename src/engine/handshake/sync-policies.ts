@@ -1,7 +1,7 @@
 /** Adjusts the result of a comparison by disk states, options and roles (engine.md 5.9). */
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, diskStateName, Role } from '../../control/contract/states';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteDivergence, noteRefusal, noteVolumeRefusal } from '../model/refusals';
@@ -10,10 +10,11 @@ import { yieldToNewerData } from '../state/force-secondary';
 import { setState } from '../state/transaction';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { avoidFullSync } from './avoid-full-sync';
+import { hasStableLoser, isDecidedLater, sideByQuorum, waitsForQuorum } from './by-quorum';
 import { type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
-import { resolveSplitBrain, type Side } from './split-brain';
+import { resolveSplitBrain } from './split-brain';
 import {
   type Decision,
   isSource,
@@ -37,14 +38,7 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   let strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
   if (view.attach && strategy.kind === 'split-brain-auto-recover')
     strategy = replaceInconsistent(view) ?? strategy;
-  const unstable = (view.self.flags & view.peer.flags & UUID_FLAG.STABLE) === 0n;
-  if (strategy.kind === 'split-brain-auto-recover' && unstable) {
-    const text = view.attach
-      ? 'Ignoring split-brain during attach: at least one side unstable'
-      : 'Ignore Split-Brain, for now, at least one side unstable';
-    logLine(peerDevice, 'warning', text);
-    strategy = NO_SYNC;
-  }
+  if (strategy.kind === 'split-brain-auto-recover') strategy = whileUnstable(view) ?? strategy;
   if (isSplitBrain(strategy)) strategy = solveSplitBrain(view, strategy);
   if (!view.attach) strategy = discardMyData(view, strategy);
   strategy = refuseTargetAsPrimary(view, strategy, decision.rule);
@@ -62,6 +56,24 @@ function replaceInconsistent({ self, peer }: View): Strategy | undefined {
   if (isInconsistent(self) && isGood(peer)) return target('use-bitmap');
   if (isInconsistent(peer) && isGood(self)) return source('use-bitmap');
   return undefined;
+}
+
+/** A split brain beside a Primary is ignored. Not under quorum: once connected, each side would be a vote for the other's data. */
+function whileUnstable(view: View): Strategy | undefined {
+  const { peerDevice, self, peer, attach } = view;
+  if ((self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n) return undefined;
+  if (waitsForQuorum(view)) return hasStableLoser(view) ? undefined : awaitQuorum(peerDevice);
+  const text = attach
+    ? 'Ignoring split-brain during attach: at least one side unstable'
+    : 'Ignore Split-Brain, for now, at least one side unstable';
+  logLine(peerDevice, 'warning', text);
+  return NO_SYNC;
+}
+
+function awaitQuorum(peerDevice: PeerDevice): Strategy {
+  logLine(peerDevice, 'warning', 'The data have diverged, connecting again until quorum decides.');
+  noteDivergence(peerDevice, 'split-brain');
+  return { kind: 'retry-connect' };
 }
 
 function asDisksDemand(view: View, decision: Decision): Strategy {
@@ -104,9 +116,7 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   runHelper('initial-split-brain', peerDevice);
   const ambiguous = found.kind === 'split-brain-disconnect';
   let strategy: Strategy = found;
-  // A kernel module lets quorum decide only if the bitmap UUIDs are equal.
-  const isOwnKind = (view.peer.flags & OWN_UUID_FLAGS) !== 0n;
-  if (!ambiguous || options.alwaysAsbp || (isOwnKind && quorumDecides(view)))
+  if (!ambiguous || options.alwaysAsbp || (waitsForQuorum(view) && sideByQuorum(view) !== 'undecided'))
     strategy = automatically(view, ambiguous) ?? found;
   const self = connection.discardMyData;
   const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
@@ -116,28 +126,23 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
     const from = self ? 'peer' : 'this';
     logLine(peerDevice, 'warning', `Split-Brain detected, manually solved. ${sync} from ${from} node`);
   }
-  if (isSplitBrain(strategy)) {
-    const when = view.attach ? ' during attach' : '';
-    logLine(peerDevice, 'alert', `Split-Brain detected${when} but unresolved, dropping connection!`);
-    noteDivergence(peerDevice, 'split-brain');
-    runHelper('split-brain', peerDevice);
-  }
+  if (!isSplitBrain(strategy)) return strategy;
+  if (isDecidedLater(view)) return awaitQuorum(peerDevice);
+  const when = view.attach ? ' during attach' : '';
+  logLine(peerDevice, 'alert', `Split-Brain detected${when} but unresolved, dropping connection!`);
+  noteDivergence(peerDevice, 'split-brain');
+  runHelper('split-brain', peerDevice);
   return strategy;
 }
 
-const quorumDecides = ({ peerDevice: { resource, device, session }, attach }: View): boolean =>
-  resource.usesQuorum && device.now.haveQuorum !== session.peerQuorate && !attach;
-
 function automatically(view: View, ambiguous: boolean): Strategy | undefined {
   const { peerDevice } = view;
-  const { connection, resource, device } = peerDevice;
+  const { connection, resource } = peerDevice;
   const selfPrimary = resource.now.role === Role.Primary;
   const peerPrimary = view.peerRole === Role.Primary;
   const primaries = Number(selfPrimary) + Number(peerPrimary);
-  let side: Side;
-  if (quorumDecides(view)) {
-    side = device.now.haveQuorum ? 'source' : 'target';
-  } else {
+  let side = sideByQuorum(view);
+  if (side === 'undecided') {
     const decision = resolveSplitBrain({
       afterSb0: connection.options.afterSb0pri,
       afterSb1: connection.options.afterSb1pri,

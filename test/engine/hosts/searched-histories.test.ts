@@ -466,6 +466,12 @@ test.each([
     'two-disks-client-linstor',
     'load seed=550 later=6 flushes=0.03 sectors=40 scatter=0.3 scattered=1024; wait, 0.61 ms; invalidate a',
   ],
+  ['five-disks', 'isolate a e,; fail e; mend e; heal e d; down b; heal'],
+  ['five-disks-linstor', 'isolate a d, 3000 ms; fail d; mend d; heal'],
+  [
+    'four-disks-client',
+    'isolate e d,; cut e d, until packet 10; detach b; heal e d; heal d a; heal d b; lag d a 20,; lag d b 20,; attach b, until completion 1; wait, 1 ms; power-off d,; power-off e',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -534,9 +540,17 @@ test.each([
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBe(outage);
 });
 
-test('a minority that has stored an unused UUID of its diskless Primary is resynced without an operator', () => {
-  const history = [...(layouts.get('five-disks-linstor') ?? []), 'isolate a e,; fail a, 14000 ms'].join('; ');
-  expect(playHistory(parseHistory(history))).toBe('e is synced as a whole');
+test.each([
+  ['e', 'five-disks-linstor', 'isolate a e,; fail a, 14000 ms'],
+  ['a', 'five-disks-linstor', 'isolate a e,; fail a, 14000 ms; mend a; heal e d; down b; heal'],
+  [
+    'c',
+    'three-disks-client-linstor',
+    'cut d b, until d: sending new; isolate d c; kill d; stop-service; start-service; heal b c; fail b; kill a; cut a b; heal a c; up a',
+  ],
+])('%s has the unused UUID of a minority, and is resynced without an operator', (node, layout, steps) => {
+  const history = parseHistory([...(layouts.get(layout) ?? []), steps].join('; '));
+  expect(playHistory(history)).toBe(`${node} is synced as a whole`);
 });
 
 test('an old Primary loses the vote of a node whose newer disk is detached', () => {
