@@ -121,6 +121,11 @@ export function pauseOrResumeSync(peerDevice: PeerDevice, request: PauseOrResume
 export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer): void {
   const { resource, device, connection } = peerDevice;
   if (connection.now.cstate !== ConnectionState.Connected) return answer(refuse(StateCode.NeedConnection));
+  // drbdadm also names nodes that are diskless by design. There is nothing to verify, and that is no error.
+  if (wantsBitmap(peerDevice) && !device.options.intentionalDiskless) {
+    if (device.now.disk < DiskState.Inconsistent) return answer(refuse(StateCode.NoLocalDisk));
+    if (peerDevice.now.pdsk < DiskState.Inconsistent) return answer(refuse(StateCode.NoRemoteDisk));
+  }
   const own = connection.options.verifyAlg;
   if (own !== connection.link.peerVerifyAlg && connection.link.up) {
     const text =

@@ -1,4 +1,5 @@
 /** A verify that ends because a disk is detached: answers on their way are no error (engine.md 12.9, 2.3 S9). */
+import { StateCode } from '../../../src/control/contract/codes';
 import { DiskState, ReplicationState } from '../../../src/control/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
@@ -32,6 +33,7 @@ test.each(['the side that asks', 'the side that answers'])('%s detaches its disk
   for (const host of [a, b]) expect(host.kernelLog()).not.toContain('Unexpected resync reply');
   expect(gone.disk).toBe(DiskState.Diskless);
   expect([a.replication(b), b.replication(a)]).toEqual([Established, Established]);
+  expect(a.request(verify).code).toBe(gone === a ? StateCode.NoLocalDisk : StateCode.NoRemoteDisk);
   // The numbers of the blocks that were asked for in vain are not mistaken for those of another verify.
   applyActivityLog({ medium: gone.machine.medium('/dev/sda'), index: INDEX_INTERNAL });
   gone.attach();
