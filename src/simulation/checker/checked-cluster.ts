@@ -1,16 +1,17 @@
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { Cluster } from '../cluster/cluster';
-import { DiskPositions } from '../model/disk-positions';
-import { FlushPromises } from '../model/flush-promises';
-import { type Position, samePosition, WriteHistory, type WriteRecord } from '../model/write-history';
+import { DiskPositions } from './disk-positions';
+import { Ledger, type Write } from './ledger';
+import { type Position, samePosition } from './position';
+import { sectorBytes } from './tagged-sectors';
 import { type World } from '../world/world';
 import { CheckedNode } from './checked-node';
 import { type ClusterSettings, layoutOf } from '../cluster/layout';
 import { checkCoverage } from './coverage';
 import { type EngineFactory } from '../cluster/engine-view';
 import { holdersOfFlushed } from './flushes';
-import { holdsAll, holdsWrite, checkFlushed, checkMedium, checkMetadata, isOutOfSync } from './check-disks';
+import { holdsAll, holdsWrite, checkMedium, checkMetadata, isOutOfSync } from './check-disks';
 import { RivalPrimaries } from './rival-primaries';
 import { Violation } from '../cluster/violation';
 import { sameUuid } from '../../engine/model/lineage';
@@ -28,10 +29,9 @@ export class CheckedCluster extends Cluster<CheckedNode> {
   /** `links`, which is needed after every event. */
   private readonly pairs: readonly (readonly [CheckedNode, CheckedNode])[];
 
-  readonly history = new WriteHistory();
-  readonly positions = new DiskPositions(this.history);
-  /** By two disks or more. */
-  readonly flushed = new FlushPromises();
+  /** A write counts as flushed there when two disks or more have it so: it must outlast any one of them. */
+  readonly ledger = new Ledger(({ first }) => ({ volume: 0, offset: first * sectorBytes }));
+  readonly positions = new DiskPositions(this.ledger);
   /** Nodes that wrote as Primary: a barrier ack says nothing about their own disks. */
   private readonly unflushed = new Set<string>();
   private readonly primaries = new Set<string>();
@@ -78,11 +78,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
   }
 
   /** An application was told that its write is done: who must have it from now on? Returns how far these have come. */
-  writeAcknowledged(
-    node: CheckedNode,
-    record: WriteRecord,
-    livesAtIssue: readonly number[],
-  ): Position | undefined {
+  writeAcknowledged(node: CheckedNode, record: Write, livesAtIssue: readonly number[]): Position | undefined {
     this.observe();
     const rival = this.rivals.acknowledged(node.name, record);
     if (rival !== undefined) throw new Violation(`${node.name} and ${rival} are both Primary and both write`);
@@ -106,7 +102,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     // Its own disk failed as its operator gave up the other one, which has the write nevertheless.
     const givenUp = node.peers.some((peer) => peer.diskIsUpToDate && holdsWrite(peer, record));
     if (holders.length === 0 && (candidates.length > 0 || givenUp)) {
-      this.history.end(record);
+      this.ledger.abandoned(record);
       for (const peer of synchronous ? [] : candidates) this.positions.overtaken(node.name, peer.name);
       return undefined;
     }
@@ -120,10 +116,10 @@ export class CheckedCluster extends Cluster<CheckedNode> {
     this.observe();
     const holders = holdersOfFlushed(node);
     for (const holder of holders) {
-      checkFlushed(holder, position);
+      checkMedium(holder, position, 'after a flush', 'stored');
       this.positions.promised(holder.name, position);
     }
-    if (holders.length > 1) this.flushed.add(position);
+    if (holders.length > 1) this.ledger.flushedUpTo(position);
     // Who has lost its power since it confirmed them still has them.
     for (const peer of node.peers)
       if (!peer.alive && node.seesUpToDate(peer) && holdsAll(peer, position))
@@ -135,7 +131,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
    */
   private detachedHolders(
     primary: CheckedNode,
-    record: WriteRecord,
+    record: Write,
     holders: readonly CheckedNode[],
   ): readonly CheckedNode[] {
     const [first] = holders;
@@ -259,7 +255,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
       this.positions.invalidated(node.name);
       this.invalidating.delete(node);
       // Its operator gave up the last disk that was bound to anything.
-      if (this.nodes.every(({ name }) => this.positions.isVoid(name))) this.flushed.giveUp();
+      if (this.nodes.every(({ name }) => this.positions.isVoid(name))) this.ledger.forgetFlushes();
     }
   }
   private observeRole(node: CheckedNode): void {
@@ -271,7 +267,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
       this.demoted.add(node.name);
       return;
     }
-    this.rivals.promoted(node.name, this.history.now);
+    this.rivals.promoted(node.name, this.ledger.now);
     const absent = node.peers.filter((peer) => !node.isEstablished(peer));
     this.positions.promoted(node.name, namesOf(absent));
     this.primaries.add(node.name);

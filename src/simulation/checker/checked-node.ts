@@ -7,8 +7,8 @@ import { DeviceFlag } from '../../metadata/superblock-flags';
 import { type NodeLayout } from '../cluster/layout';
 import { type Done, Node } from '../cluster/node';
 import { Violation } from '../cluster/violation';
-import { type Position } from '../model/write-history';
-import { Application } from './application';
+import { type Position } from './position';
+import { Application } from '../careful/application';
 import { type CheckedCluster } from './checked-cluster';
 
 /** After so many milliseconds without a cut link, whoever does not answer is to blame. */

@@ -93,8 +93,7 @@ function checkPair(one: Side, two: Side, blocks: Iterable<number>): void {
 
 /** To be asked while nothing is on its way. */
 export function checkCoverage(cluster: CheckedCluster): void {
-  const blocks = new Set<number>();
-  for (const sector of cluster.history.sectors()) blocks.add(Math.floor((sector * 512) / blockBytes));
+  const { blocks } = cluster.ledger;
   const sides: Side[] = [];
   for (const node of cluster.nodes) {
     const { claims } = node.disk;

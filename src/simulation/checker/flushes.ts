@@ -1,4 +1,4 @@
-import { isAncestor, type Position } from '../model/write-history';
+import { isAncestor, type Position } from './position';
 import { type CheckedNode } from './checked-node';
 
 /**

@@ -1,8 +1,9 @@
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import {
-  type ConnectionState,
+  ConnectionState,
   type DiskState,
-  type ReplicationState,
+  ReplicationState,
+  replicationStateName,
   type Role,
 } from '../../control/contract/states';
 import { type ExportListener } from '../../engine/application-io';
@@ -25,6 +26,11 @@ export interface PeerView {
   /** The counters of what is under way between both (requests, answers, sectors): the lowest and the highest. */
   readonly leastUnderWay: number;
   readonly mostUnderWay: number;
+}
+/** StandAlone, Connecting (for all that passes on the way), or the replication state. */
+export function linkOf({ cstate, repl }: PeerView): string {
+  if (repl !== ReplicationState.Off) return replicationStateName(repl);
+  return cstate === ConnectionState.StandAlone ? 'StandAlone' : 'Connecting';
 }
 /** What a host remembers of what the others' disks have and its own has not, or the other way round. */
 export interface DiskClaims {

@@ -5,7 +5,7 @@ import {
   replicationStateName,
   roleName,
 } from '../../control/contract/states';
-import { describeContent, recognise, sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
+import { contentsOf, describeContent, sectorBytes, sectorsPerBlock } from '../checker/tagged-sectors';
 import { type Cluster } from './cluster';
 import { type Node } from './node';
 
@@ -51,8 +51,5 @@ export function contents(node: Node, block: number): string {
   if (node.layout.diskless) return 'no disk';
   const first = block * sectorsPerBlock;
   const bytes = node.disk.medium.readNow(first * sectorBytes, sectorsPerBlock * sectorBytes);
-  const found = Array.from({ length: sectorsPerBlock }, (_, i) =>
-    describeContent(recognise(bytes, i, first + i)),
-  );
-  return [...new Set(found)].join(', ');
+  return [...new Set(contentsOf(bytes, first))].map(describeContent).join(', ');
 }

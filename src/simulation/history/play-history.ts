@@ -2,11 +2,11 @@
  * Plays a written history. Nothing in its world is random: what happens follows from the steps alone, and stays the same when
  * the engine sends one packet more.
  */
-import { bringUp } from '../checker/bring-up';
+import { bringUp } from '../careful/bring-up';
 import { checkConverged } from '../checker/check-converged';
 import { CheckedCluster } from '../checker/checked-cluster';
-import { checkedSteps } from '../checker/checked-steps';
-import { converge } from '../checker/converge';
+import { checkedSteps } from '../careful/checked-steps';
+import { converge } from '../careful/converge';
 import { drbdEngine } from '../cluster/drbd-engine';
 import { failureOf } from '../cluster/violation';
 import { worstOf } from '../managed/finding';

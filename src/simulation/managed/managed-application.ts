@@ -3,9 +3,8 @@
  * as under a block device: requests wait, and those that were not completed are sent again.
  */
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../engine/application-io';
-import { sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
+import { sectorBytes, sectorsPerBlock } from '../checker/tagged-sectors';
 import { type FindingKind } from './finding';
-import { KnownContents } from './known-contents';
 import { type ManagedNode } from './managed-node';
 import { Bursts, Commits, type Requests, type Workload, type WriteKind } from './workloads';
 import { areaOf, offsetOf, type Range, volumeOf, type Write } from './write-ledger';
@@ -22,7 +21,6 @@ interface Request {
 interface Session {
   readonly number: number;
   readonly workload: Workload;
-  readonly known: KnownContents;
   unflushed: readonly Write[];
 }
 
@@ -54,7 +52,6 @@ export class ManagedApplication implements Requests {
     return {
       number,
       workload: number === 0 ? new Commits(this) : workload(),
-      known: new KnownContents(),
       unflushed: [],
     };
   }
@@ -78,7 +75,7 @@ export class ManagedApplication implements Requests {
     return this.node.cluster.volumes.length;
   }
   get issued(): number {
-    return this.node.cluster.ledger.issued;
+    return this.node.cluster.ledger.last?.id ?? 0;
   }
 
   // --- its life
@@ -173,19 +170,17 @@ export class ManagedApplication implements Requests {
 
   readRange(range: Range, done: Request['done'], kind: FindingKind = 'lost-write'): void {
     const { cluster, letter } = this.node;
-    const { number, known } = this.session;
+    const { number } = this.session;
     const bytes = new Uint8Array(range.count * sectorBytes);
-    const [flushed, changeIn] = [cluster.ledger.flushedNow, known.beginRead(range)];
+    const wrongIn = cluster.ledger.beginRead(range, number);
     const check = (): void => {
-      const [missing] = cluster.ledger.missingIn(bytes, range.first, flushed);
-      const change = changeIn(bytes);
+      const { missing, text } = wrongIn(bytes) ?? {};
       if (missing !== undefined)
         cluster.report(
           missing.session > number && cluster.layout.load !== undefined ? 'stale-read' : kind,
           `${letter} is Primary and reads data from before flushed write ${missing.id}`,
         );
-      else if (change !== undefined)
-        cluster.report('changed-read', `${letter} is Primary and reads ${change}`);
+      else if (text !== undefined) cluster.report('changed-read', `${letter} is Primary and reads ${text}`);
     };
     this.submit(
       volumeOf(range),
@@ -198,20 +193,18 @@ export class ManagedApplication implements Requests {
   }
 
   isBeingWritten(range: Range): boolean {
-    return this.session.known.isBeingWritten(range);
+    return this.node.cluster.ledger.isBeingWritten(range, this.session.number);
   }
 
   write(kind: WriteKind, range: Range, done: Request['done']): Write {
     const { node, session } = this;
     const { cluster } = node;
-    const write = cluster.ledger.issue(session.number, range, kind === 'zero-out' || kind === 'discard');
+    const write = cluster.ledger.issue(range, kind === 'zero-out' || kind === 'discard', session.number);
     this.trace(() => `${kind} ${write.id} at ${offsetOf(write)}+${write.count * sectorBytes}`);
-    session.known.began(write);
     const completed = cluster.watchWrite(node, write);
     const ended = (ok: boolean): void => {
       this.trace(() => `${kind} ${write.id} ${ok ? 'has completed' : 'failed'}`);
       if (ok) {
-        session.known.completed(write);
         completed();
         if (kind === 'fua') cluster.writesFlushed(node, [write]);
         else session.unflushed = [...session.unflushed, write];

@@ -10,7 +10,7 @@ import { FenceAgent } from '../cluster/fence-agent';
 import { type Node } from '../cluster/node';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
 import { withLetters } from '../history/arguments';
-import { sectorsPerBlock } from '../model/tagged-sectors';
+import { sectorsPerBlock } from '../checker/tagged-sectors';
 import { EvenStream, RandomStream } from '../world/random-stream';
 import { World } from '../world/world';
 import { Availability } from './availability';
@@ -20,8 +20,8 @@ import { isAsynchronous, type Layout, longestTimeout } from '../cluster/layout';
 import { ManagedNode } from './managed-node';
 import { statusHash } from './node-status';
 import { Promoter } from './promoter';
-import { DEVICE_BLOCKS, UNTOUCHED_BLOCKS, volumeOf, type Write, WriteLedger } from './write-ledger';
-import { brokenBy, brokenByRaising } from './stored-invariants';
+import { DEVICE_BLOCKS, newLedger, UNTOUCHED_BLOCKS, volumeOf, type Write } from './write-ledger';
+import { brokenBy, brokenByRaising } from '../checker/stored-invariants';
 
 /** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
 const ASYNCHRONOUS_LAG = 10;
@@ -35,7 +35,7 @@ export interface Watcher {
 
 export class ManagedCluster extends Cluster<ManagedNode> {
   readonly nodes: readonly ManagedNode[];
-  readonly ledger = new WriteLedger();
+  readonly ledger = newLedger();
   readonly manager = new Promoter(this);
   readonly availability = new Availability(this);
   readonly fenceAgent: FenceAgent;

@@ -7,8 +7,9 @@ import { connectRequest } from '../cluster/requests';
 import { type StopKind } from '../world/simulated-host';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
-import { AREA_SECTORS, areaOf, offsetOf, volumeOf, type Write } from './write-ledger';
-import { sectorBytes, sectorsPerBlock } from '../model/tagged-sectors';
+import { AREA_SECTORS, areaOf, offsetOf } from './write-ledger';
+import { type When, type Write } from '../checker/ledger';
+import { sectorBytes } from '../checker/tagged-sectors';
 import { type Resumption } from '../../engine/restart/resumption';
 
 export class ManagedNode extends Node {
@@ -46,21 +47,9 @@ export class ManagedNode extends Node {
     return area;
   }
 
-  /** That write, or a later one. `stored`: also after a power cut. */
-  holds(write: Write, when: 'now' | 'stored'): boolean {
-    const medium = this.disks[volumeOf(write)]?.medium;
-    const bytes = new Uint8Array(write.count * sectorBytes);
-    if (when === 'stored') medium?.readStable(offsetOf(write), bytes);
-    else medium?.visible.read(offsetOf(write), bytes);
-    return this.cluster.ledger.isHeldIn(bytes, write);
-  }
-
-  /** Those of the device in which its disk does not have that write, or a later one. */
-  blocksThatLack(write: Write, when: 'now' | 'stored'): number[] {
-    const sectors = Array.from({ length: write.count }, (_, index) => write.first + index);
-    const lacking = sectors.filter((first) => !this.holds({ ...write, first, count: 1 }, when));
-    const blockOf = (first: number): number => offsetOf({ first, count: 1 }) / sectorBytes / sectorsPerBlock;
-    return [...new Set(lacking.map((first) => Math.floor(blockOf(first))))];
+  /** That write, or a later one. */
+  holds(write: Write, when: When): boolean {
+    return this.cluster.ledger.sectorsThatLack(this, write, when).length === 0;
   }
 
   override get inFlight(): number {

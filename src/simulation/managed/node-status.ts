@@ -1,16 +1,10 @@
 /** What `drbdadm status` would show on a node of a managed cluster. */
-import {
-  ConnectionState,
-  diskStateName,
-  ReplicationState,
-  replicationStateName,
-} from '../../control/contract/states';
-import { type PeerView } from '../cluster/engine-view';
+import { ConnectionState, diskStateName } from '../../control/contract/states';
+import { linkOf } from '../cluster/engine-view';
 import { type ManagedNode } from './managed-node';
 
 interface PeerStatus {
   readonly peer: number;
-  /** StandAlone, Connecting (for all that passes on the way), or the replication state. */
   readonly link: string;
   readonly disk: string;
 }
@@ -23,11 +17,6 @@ export interface NodeStatus {
 }
 
 export const isConnected = ({ link }: PeerStatus): boolean => link !== 'StandAlone' && link !== 'Connecting';
-
-function linkOf({ cstate, repl }: PeerView): string {
-  if (repl !== ReplicationState.Off) return replicationStateName(repl);
-  return cstate === ConnectionState.StandAlone ? 'StandAlone' : 'Connecting';
-}
 
 export function statusOf(node: ManagedNode): NodeStatus {
   const { device } = node;

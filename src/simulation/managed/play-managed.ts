@@ -6,7 +6,8 @@ import { BadStep } from '../history/arguments';
 import { awaitLine, perform } from '../history/steps';
 import { type Delivery } from '../world/event-queue';
 import { packetCommands } from '../world/packet-lines';
-import { checkDisks, complaints } from './health';
+import { compareDisks } from '../checker/compare-disks';
+import { complaints } from './health';
 import { hangTimeout, type Layout } from '../cluster/layout';
 import { ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -125,7 +126,7 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
   }
   const wrong = complaints(cluster);
   if (wrong.length > 0) return cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
-  checkDisks(cluster);
+  compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text));
   for (const node of cluster.nodes) node.needsFullSync = node.wasAway = false;
 }
 

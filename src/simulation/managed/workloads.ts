@@ -1,6 +1,6 @@
 /** What an application does, and when. */
 import { type Load } from '../cluster/layout';
-import { sectorsPerBlock } from '../model/tagged-sectors';
+import { sectorsPerBlock } from '../checker/tagged-sectors';
 import { RandomStream } from '../world/random-stream';
 import { ACTIVE_BLOCKS, AREA_SECTORS, type Range, volumeOf, type Write } from './write-ledger';
 

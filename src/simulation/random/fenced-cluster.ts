@@ -1,8 +1,9 @@
 /** The workload `fenced`: several volumes, fencing policies, two Primaries and resyncs by checksum. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Opener } from '../../engine/application-io';
-import { outOfSyncBits } from '../../engine/model/meta-data';
 import { type PeerDevice } from '../../engine/model/objects';
+import { compareDisks, throwViolation } from '../checker/compare-disks';
+import { isHealthy } from '../checker/health';
 import { Cluster } from '../cluster/cluster';
 import { type EngineFactory } from '../cluster/engine-view';
 import { FenceAgent } from '../cluster/fence-agent';
@@ -10,7 +11,7 @@ import { type ClusterSettings, layoutOf } from '../cluster/layout';
 import { isDone, Node } from '../cluster/node';
 import * as requests from '../cluster/requests';
 import { Violation } from '../cluster/violation';
-import { sectorsPerBlock as block } from '../model/tagged-sectors';
+import { sectorsPerBlock as block } from '../checker/tagged-sectors';
 import { type RandomStream } from '../world/random-stream';
 import { type World } from '../world/world';
 import { SharedVolume } from './shared-volume';
@@ -49,12 +50,6 @@ class FencedNode extends Node {
       peerDevices.length > 0 &&
       peerDevices.every(({ now }) => now.repl === ReplicationState.Established)
     );
-  }
-
-  get isInSync(): boolean {
-    const isEqual = (peer: PeerDevice): boolean =>
-      peer.now.pdsk === DiskState.UpToDate && outOfSyncBits(peer) === 0;
-    return this.isConnected && this.isUpToDate && this.peerDevices.every(isEqual);
   }
 
   open(): void {
@@ -130,7 +125,7 @@ export class FencedCluster extends Cluster<FencedNode> {
   }
 
   private get isHealthy(): boolean {
-    return this.nodes.every((node) => node.isInSync);
+    return this.nodes.every((node) => node.isIdle) && isHealthy(this);
   }
 
   bringUp(): void {
@@ -161,7 +156,11 @@ export class FencedCluster extends Cluster<FencedNode> {
     this.waitFor('convergence', hasConverged, 50);
     this.world.run(20_000);
     this.waitFor('lasting convergence', hasConverged, 50);
-    for (const volume of this.shared) volume.checkDisks();
+    compareDisks(
+      this,
+      this.shared.map(({ ledger }) => ledger),
+      throwViolation,
+    );
   }
 
   /** Two Primaries have blocks of their own: the last write of one that has stopped may still be on its way. */

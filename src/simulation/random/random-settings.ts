@@ -1,6 +1,6 @@
 import { type NetOptions, type ResourceOptions } from '../../options/option-values';
 import { type ClusterSettings } from '../cluster/layout';
-import { sectorsPerBlock as block } from '../model/tagged-sectors';
+import { sectorsPerBlock as block } from '../checker/tagged-sectors';
 import { RandomStream } from '../world/random-stream';
 
 /** docs/internals/simulation.md describes them. */

@@ -1,8 +1,8 @@
-import { bringUp } from '../checker/bring-up';
+import { bringUp } from '../careful/bring-up';
 import { checkConverged } from '../checker/check-converged';
 import { CheckedCluster } from '../checker/checked-cluster';
-import { converge } from '../checker/converge';
-import { readSteadily } from '../checker/steady-reads';
+import { converge } from '../careful/converge';
+import { readSteadily } from '../careful/steady-reads';
 import { engineSpeaking } from '../cluster/drbd-engine';
 import { type Cluster } from '../cluster/cluster';
 import { failureOf } from '../cluster/violation';

@@ -2,7 +2,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type RandomStream } from '../world/random-stream';
 import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';
-import { sectorsPerBlock as block } from '../model/tagged-sectors';
+import { sectorsPerBlock as block } from '../checker/tagged-sectors';
 
 /** Of all runs: the others are left alone. */
 const AFFECTED_RUNS = 0.4;

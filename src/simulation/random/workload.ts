@@ -4,13 +4,13 @@
  */
 import { type ControlRequest } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
-import { demote, promotable, promote } from '../checker/change-roles';
+import { demote, promotable, promote } from '../careful/change-roles';
 import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';
-import { checkedSteps } from '../checker/checked-steps';
+import { checkedSteps } from '../careful/checked-steps';
 import { resourceOptionsRequest, toPeer } from '../cluster/requests';
 import { canReplace, perform } from '../history/steps';
-import { sectorBytes, sectorsPerBlock as block } from '../model/tagged-sectors';
+import { sectorBytes, sectorsPerBlock as block } from '../checker/tagged-sectors';
 import { type RandomStream } from '../world/random-stream';
 import { randomNoQuorum, type Workload } from './random-settings';
 import { UnheardResyncEnds } from './unheard-resync-end';

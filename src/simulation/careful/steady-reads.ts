@@ -1,10 +1,10 @@
 import { type Opener } from '../../engine/application-io';
 import { type ErrnoCode } from '../../engine/ports';
-import { sectorBytes, sectorsPerBlock as block } from '../model/tagged-sectors';
+import { sectorBytes, sectorsPerBlock as block } from '../checker/tagged-sectors';
 import { type RandomStream } from '../world/random-stream';
 import { AsideBuffer } from '../world/aside-buffer';
-import { type CheckedCluster } from './checked-cluster';
-import { type CheckedNode } from './checked-node';
+import { type CheckedCluster } from '../checker/checked-cluster';
+import { type CheckedNode } from '../checker/checked-node';
 import { Violation } from '../cluster/violation';
 
 /**
@@ -12,19 +12,19 @@ import { Violation } from '../cluster/violation';
  * the data, sooner or later, or an error that the policies allow.
  */
 export function steadyRead(node: CheckedNode, opener: Opener, random: RandomStream, done: () => void): void {
-  const { history, positions, histogram, settings } = node.cluster;
+  const { ledger, positions, histogram, settings } = node.cluster;
   const first = random.pick(settings.hotSectors);
   const sectors = Math.min(random.between(1, 2 * block), settings.dataSectors - first);
   const bytes = new AsideBuffer(sectors * sectorBytes);
-  const asOf = history.now;
+  const wrongIn = ledger.beginRead({ first, count: sectors });
   const before = node.dataSource?.position;
   histogram.count('steady read');
   // A read that waited may be served by another disk than the one that was asked first: either is right.
   const checkData = (): void => {
     const after = node.dataSource?.position;
     if (positions.diverged || before === undefined || after === undefined) return;
-    const wrong = history.contradictionIn(bytes, first, asOf, before, after);
-    if (wrong !== undefined) throw new Violation(`a steady read on ${node.name}: ${wrong}`);
+    const wrong = wrongIn(bytes, [before, after]);
+    if (wrong !== undefined) throw new Violation(`a steady read on ${node.name}: ${wrong.text}`);
   };
   const onIoDone = (error: ErrnoCode): void => {
     if (error === 0) checkData();

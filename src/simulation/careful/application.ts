@@ -1,11 +1,12 @@
 import { type ErrnoCode } from '../../engine/ports';
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../engine/application-io';
-import { sectorBytes, taggedSectors } from '../model/tagged-sectors';
-import { type Position, type WriteRecord } from '../model/write-history';
+import { sectorBytes } from '../checker/tagged-sectors';
+import { type Write } from '../checker/ledger';
+import { type Position } from '../checker/position';
 import { type RandomStream } from '../world/random-stream';
-import { type CheckedNode } from './checked-node';
+import { type CheckedNode } from '../checker/checked-node';
 import { steadyRead } from './steady-reads';
-import { coveredByFlush } from './flushes';
+import { coveredByFlush } from '../checker/flushes';
 import { Violation } from '../cluster/violation';
 
 /** How often a flush follows a write: databases and file systems flush all the time. */
@@ -22,7 +23,7 @@ export class Application {
   private opener: Opener | undefined;
   private opening = false;
   private closing: (() => void) | undefined;
-  private readonly writes = new Set<WriteRecord>();
+  private readonly writes = new Set<Write>();
   flushFailedAt: number | undefined;
   /** Flushes and reads in flight, without the steady reads. */
   private others = 0;
@@ -95,14 +96,13 @@ export class Application {
   hostStopped(): void {
     this.stopped = true;
     this.opener = undefined;
-    for (const record of this.writes) this.node.cluster.history.end(record);
+    for (const record of this.writes) this.node.cluster.ledger.abandoned(record);
     this.writes.clear();
   }
 
   private overlaps(firstSector: number, sectors: number): boolean {
     for (const busy of this.writes) {
-      if (firstSector < busy.firstSector + busy.sectors && busy.firstSector < firstSector + sectors)
-        return true;
+      if (firstSector < busy.first + busy.count && busy.first < firstSector + sectors) return true;
     }
     return false;
   }
@@ -110,15 +110,15 @@ export class Application {
   write(firstSector: number, sectors: number, kind: 'write' | 'write-fua' | 'discard' | 'zero-out'): boolean {
     const { opener } = this;
     if (opener === undefined || !this.isOpen || this.overlaps(firstSector, sectors)) return false;
-    const { history, histogram, world } = this.node.cluster;
+    const { ledger, histogram, world } = this.node.cluster;
     const zero = kind === 'discard' || kind === 'zero-out';
-    const record = history.issue(firstSector, sectors, zero);
+    const record = ledger.issue({ first: firstSector, count: sectors }, zero);
     this.writes.add(record);
     histogram.count(kind);
     world.trace.line(
       () => `${this.node.name} application: ${kind} ${record.id} to ${firstSector}+${sectors}`,
     );
-    const bytes = zero ? undefined : taggedSectors(record.id, firstSector, sectors);
+    const { bytes } = record;
     const lives = this.node.cluster.livesOfAll();
     const onIoDone = (error: ErrnoCode): void => {
       if (!this.writes.delete(record)) throw new Violation(`write ${record.id} completed twice`);
@@ -135,11 +135,11 @@ export class Application {
     });
     return true;
   }
-  private written(record: WriteRecord, error: ErrnoCode, lives: readonly number[]): void {
+  private written(record: Write, error: ErrnoCode, lives: readonly number[]): void {
     const { cluster } = this.node;
     cluster.world.trace.line(() => `${this.node.name} application: write ${record.id} ended, error ${error}`);
     if (error !== 0) {
-      cluster.history.end(record);
+      cluster.ledger.abandoned(record);
       cluster.histogram.count(`write: errno ${error}`);
     } else {
       cluster.histogram.count('write: acknowledged');
@@ -163,15 +163,15 @@ export class Application {
   read(firstSector: number, sectors: number): void {
     const { opener, node } = this;
     if (opener === undefined || !this.isOpen) return;
-    const { history, positions } = node.cluster;
+    const { ledger, positions } = node.cluster;
     const bytes = new Uint8Array(sectors * sectorBytes);
     const source = node.dataSource;
     const remains = source && positions.whatRemainsOf(source.name);
-    const asOf = history.now;
+    const wrongIn = ledger.beginRead({ first: firstSector, count: sectors });
     const waiter = this.waiterFor('read', () => {
       if (remains === undefined || positions.diverged) return;
-      const wrong = history.contradictionIn(bytes, firstSector, asOf, remains());
-      if (wrong !== undefined) throw new Violation(`a read on ${node.name}: ${wrong}`);
+      const wrong = wrongIn(bytes, [remains()]);
+      if (wrong !== undefined) throw new Violation(`a read on ${node.name}: ${wrong.text}`);
     });
     node.machine.input(() => opener.read(firstSector * sectorBytes, bytes, waiter));
   }

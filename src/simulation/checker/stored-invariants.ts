@@ -7,9 +7,10 @@ import { hasNode } from '../../engine/node-mask';
 import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { type ManagedNode } from './managed-node';
-import { sectorBytes } from '../model/tagged-sectors';
-import { AREA_SECTORS, volumeOf, type Write } from './write-ledger';
+import { type ManagedNode } from '../managed/managed-node';
+import { missingBy, type When, type Write } from './ledger';
+import { sectorBytes, sectorsPerBlock } from './tagged-sectors';
+import { offsetOf, volumeOf } from '../managed/write-ledger';
 import { resourceName } from '../cluster/requests';
 
 /** One disk, as a power cut would leave it. */
@@ -51,7 +52,7 @@ export function brokenBy(
   return wrong && `write ${write.id} ${isFlushed ? 'is flushed' : 'has completed'}, ${wrong}`;
 }
 
-const storedDisks = (any: ManagedNode, write: Write, when: 'now' | 'stored'): Stored[] =>
+const storedDisks = (any: ManagedNode, write: Write, when: When): Stored[] =>
   membersOf(any).flatMap((node) => {
     const superblock = node.layout.diskless ? undefined : node.disks[volumeOf(write)]?.stored.superblock;
     return superblock ? { node, superblock, hasWrite: node.holds(write, when) } : [];
@@ -79,14 +80,13 @@ function takenForCurrent(
 }
 
 /** A resync from a disk that has the write would not copy it: neither side has its bits, nor its extent in the activity log. */
-function uncovered(
-  behind: Stored,
-  disks: readonly Stored[],
-  write: Write,
-  when: 'now' | 'stored',
-): string | undefined {
+function uncovered(behind: Stored, disks: readonly Stored[], write: Write, when: When): string | undefined {
   if (sameUuid(behind.superblock.currentUuid, UUID_JUST_CREATED)) return undefined;
-  const blocks = behind.node.blocksThatLack(write, when);
+  const blockOf = (first: number): number =>
+    Math.floor(offsetOf({ first, count: 1 }) / sectorBytes / sectorsPerBlock);
+  const blocks = [
+    ...new Set(behind.node.cluster.ledger.sectorsThatLack(behind.node, write, when).map(blockOf)),
+  ];
   const unknownTo = (one: Stored, other: Stored, some: readonly number[]): readonly number[] => {
     const bits =
       some.length > 0 ? one.node.disks[volumeOf(write)]?.stored.areOutOfSync(other.node.nodeId, some) : [];
@@ -150,9 +150,7 @@ function blindVoters(
 
 /** This disk has just become UpToDate. */
 export function brokenByRaising(raised: ManagedNode): string | undefined {
-  const [write] = raised.cluster.ledger.missingIn(
-    raised.readWrittenArea().subarray(0, AREA_SECTORS * sectorBytes),
-  );
+  const write = missingBy(raised.cluster.ledger.lacksOn(raised)).find((one) => volumeOf(one) === 0);
   if (write === undefined) return undefined;
   const disks = storedDisks(raised, write, 'stored');
   const behind = disks.find(({ node }) => node === raised);

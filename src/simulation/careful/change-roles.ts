@@ -1,6 +1,6 @@
 /** How a careful operator promotes and demotes. */
-import { type CheckedCluster } from './checked-cluster';
-import { type CheckedNode } from './checked-node';
+import { type CheckedCluster } from '../checker/checked-cluster';
+import { type CheckedNode } from '../checker/checked-node';
 import { roleRequest } from '../cluster/requests';
 
 export const promotable = (cluster: CheckedCluster): CheckedNode[] =>

@@ -1,6 +1,6 @@
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { type CheckedCluster } from './checked-cluster';
-import { type CheckedNode } from './checked-node';
+import { type CheckedCluster } from '../checker/checked-cluster';
+import { type CheckedNode } from '../checker/checked-node';
 import {
   attachRequest,
   connectRequest,

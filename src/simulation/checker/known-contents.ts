@@ -1,5 +1,6 @@
 /** What one application knows of each sector, flushed or not: what it has written or read there stays until it writes again. */
-import { contentsOf, GARBAGE, type Range, type Write, ZEROS } from './write-ledger';
+import { type Range, type Write } from './ledger';
+import { describeContent } from './tagged-sectors';
 
 interface Sector {
   /** Undefined: not read yet, or it is open which of several writes was the last. */
@@ -10,11 +11,8 @@ interface Sector {
   beganAlone: boolean;
 }
 
-const named = (content: number): string =>
-  content === ZEROS ? 'zeros' : content === GARBAGE ? 'garbage' : `write ${content}`;
-
 export class KnownContents {
-  private readonly sectors: (Sector | undefined)[] = [];
+  private readonly sectors: Record<number, Sector> = {};
 
   private sectorsOf({ first, count }: Range): Sector[] {
     return Array.from(
@@ -40,21 +38,21 @@ export class KnownContents {
   completed(write: Write): void {
     for (const sector of this.sectorsOf(write)) {
       sector.inFlight--;
-      if (sector.lastWrite === write.id && sector.beganAlone) sector.content = write.bytes ? write.id : ZEROS;
+      if (sector.lastWrite === write.id && sector.beganAlone) sector.content = write.content;
     }
   }
 
   /** Call the result with what the read has returned. It tells what has changed without a write, if anything has. */
-  beginRead(range: Range): (bytes: Uint8Array) => string | undefined {
+  beginRead(range: Range): (contents: readonly number[]) => string | undefined {
     const sectors = this.sectorsOf(range);
     const before = sectors.map(({ inFlight, lastWrite }) => (inFlight > 0 ? undefined : lastWrite));
-    return (bytes) => {
-      for (const [index, found] of contentsOf(bytes, range.first).entries()) {
+    return (contents) => {
+      for (const [index, found] of contents.entries()) {
         const sector = sectors[index];
         if (sector === undefined || sector.lastWrite !== before[index]) continue;
         sector.content ??= found;
         if (sector.content !== found)
-          return `${named(found)} in sector ${range.first + index}, where it had ${named(sector.content)}`;
+          return `${describeContent(found)} in sector ${range.first + index}, where it had ${describeContent(sector.content)}`;
       }
       return undefined;
     };

@@ -1,9 +1,9 @@
 /** The steps of a history without a manager: it also says who is Primary and what is written. The operator is careful. */
 import { downRequest } from '../cluster/requests';
 import { commonSteps, onHost, type Steps } from '../history/steps';
-import { sectorsPerBlock as block } from '../model/tagged-sectors';
+import { sectorsPerBlock as block } from '../checker/tagged-sectors';
 import { demote, promotable, promote } from './change-roles';
-import { type CheckedCluster } from './checked-cluster';
+import { type CheckedCluster } from '../checker/checked-cluster';
 
 export const checkedSteps: Steps<CheckedCluster> = {
   ...onHost<CheckedCluster>({

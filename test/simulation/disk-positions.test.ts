@@ -1,34 +1,30 @@
-import { DiskPositions } from '../../../src/simulation/model/disk-positions';
-import { recognise, type SectorContent, taggedSectors } from '../../../src/simulation/model/tagged-sectors';
-import { type Position, WriteHistory, type WriteRecord } from '../../../src/simulation/model/write-history';
+import { DiskPositions } from '../../src/simulation/checker/disk-positions';
+import { Ledger, type Write } from '../../src/simulation/checker/ledger';
+import { type Position } from '../../src/simulation/checker/position';
+import { taggedSectors } from '../../src/simulation/checker/tagged-sectors';
 
-const holds = (write: number): SectorContent => ({ kind: 'written', write });
+const holds = (write: number): Uint8Array => taggedSectors(write, 0, 1);
+const garbage = new Uint8Array(512).fill(7);
 
 class Model {
-  readonly history = new WriteHistory();
-  readonly disks = new DiskPositions(this.history);
+  readonly ledger = new Ledger(() => ({ volume: 0, offset: 0 }));
+  readonly disks = new DiskPositions(this.ledger);
   constructor() {
     this.disks.add('a');
     this.disks.add('b');
   }
-  write(nodes: readonly string[], sector = 0): WriteRecord {
-    const record = this.history.issue(sector, 1, false);
+  issue(first = 0): Write {
+    return this.ledger.issue({ first, count: 1 });
+  }
+  write(nodes: readonly string[], sector = 0): Write {
+    const record = this.issue(sector);
     expect(this.disks.acknowledge(record, nodes)).toBeUndefined();
     return record;
   }
-  allows(position: Position, content: SectorContent, sector = 0): boolean {
-    return this.history.contradiction(position, this.history.now, sector, content) === undefined;
+  allows(position: Position, bytes: Uint8Array): boolean {
+    return this.ledger.lacksIn(bytes, 0, this.ledger.upTo([position])).length === 0;
   }
 }
-
-test('a tagged sector is recognised, a torn or misplaced one is not', () => {
-  const bytes = taggedSectors(7, 100, 3);
-  expect(recognise(bytes, 1, 101)).toEqual(holds(7));
-  expect(recognise(bytes, 1, 102).kind).toBe('other');
-  bytes[1000] = 1;
-  expect(recognise(bytes, 1, 101).kind).toBe('other');
-  expect(recognise(new Uint8Array(512), 0, 5).kind).toBe('zeros');
-});
 
 test('an acknowledged write is what is read afterwards, and nothing older', () => {
   const model = new Model();
@@ -36,16 +32,16 @@ test('an acknowledged write is what is read afterwards, and nothing older', () =
   const second = model.write(['a', 'b']);
   expect(model.allows(model.disks.current('b'), holds(second.id))).toBe(true);
   expect(model.allows(model.disks.current('b'), holds(first.id))).toBe(false);
-  expect(model.allows(model.disks.current('b'), { kind: 'other' })).toBe(false);
+  expect(model.allows(model.disks.current('b'), garbage)).toBe(false);
 });
 
 test('a write in flight may be there or not, until a later one is acknowledged', () => {
   const model = new Model();
   const first = model.write(['a']);
-  const lost = model.history.issue(0, 1, false);
+  const lost = model.issue();
   expect(model.allows(model.disks.current('a'), holds(first.id))).toBe(true);
   expect(model.allows(model.disks.current('a'), holds(lost.id))).toBe(true);
-  model.history.end(lost);
+  model.ledger.abandoned(lost);
   const third = model.write(['a']);
   expect(model.allows(model.disks.current('a'), holds(lost.id))).toBe(false);
   expect(model.allows(model.disks.current('a'), holds(third.id))).toBe(true);
@@ -71,17 +67,6 @@ test('two disks that were both written to alone are a split brain', () => {
   expect(model.disks.meet('a', 'b')).toBe('split-brain');
 });
 
-test('an operator may resolve a split brain by discarding one side', () => {
-  const model = new Model();
-  const kept = model.write(['a']);
-  const given = model.write(['b']);
-  model.disks.discard('b');
-  expect(model.disks.meet('a', 'b')).toBe('split-brain-resolved');
-  expect(model.allows(model.disks.current('b'), holds(kept.id))).toBe(true);
-  expect(model.disks.current('b')).toBe(model.disks.current('a'));
-  expect(given.branch).toBeDefined();
-});
-
 test('after a loss of power only flushed writes are certain', () => {
   const model = new Model();
   const first = model.write(['a']);
@@ -89,7 +74,7 @@ test('after a loss of power only flushed writes are certain', () => {
   model.write(['a']);
   model.disks.powerLost('a', true);
   expect(model.allows(model.disks.current('a'), holds(first.id))).toBe(true);
-  expect(model.allows(model.disks.current('a'), { kind: 'other' })).toBe(false);
+  expect(model.allows(model.disks.current('a'), garbage)).toBe(false);
 });
 
 test('a crashed Primary may win over unflushed writes of the survivor, but not once that was written to', () => {
@@ -110,8 +95,8 @@ test('a crashed Primary may win over unflushed writes of the survivor, but not o
 test('a write that went to disks of different data is noticed', () => {
   const model = new Model();
   model.write(['a']);
-  expect(model.disks.acknowledge(model.history.issue(0, 1, false), ['a', 'b'])).toMatch(/same data/);
-  expect(model.disks.acknowledge(model.history.issue(0, 1, false), [])).toMatch(/no disk/);
+  expect(model.disks.acknowledge(model.issue(), ['a', 'b'])).toMatch(/same data/);
+  expect(model.disks.acknowledge(model.issue(), [])).toMatch(/no disk/);
 });
 
 test('nothing becomes durable on a failed disk because its peer overtakes it', () => {
@@ -220,4 +205,36 @@ test('a disk that is not consistent any more takes nothing from one that had fai
   model.disks.powerLost('b', false);
   expect(model.disks.current('a')).toEqual(answered);
   expect(model.allows(model.disks.current('a'), holds(write.id))).toBe(true);
+});
+
+test('a flush binds a disk to what its power had taken: it was written again', () => {
+  const model = new Model();
+  model.write(['a']);
+  const answered = model.disks.current('a');
+  model.disks.powerLost('a', false);
+  expect(model.disks.isVoid('a')).toBe(true);
+  model.disks.promised('a', answered);
+  model.disks.powerLost('a', false);
+  expect(model.disks.current('a')).toBe(answered);
+});
+
+test('an Outdated disk may be synced by one that lost with its power what both had, and by no other older one', () => {
+  for (const lost of [true, false]) {
+    const model = new Model();
+    model.write(lost ? ['a', 'b'] : ['a']);
+    model.disks.powerLost('b', false);
+    model.disks.outdatedGivesWay('a', 'b');
+    expect(model.disks.meet('a', 'b', true, () => false, 'b')).toBe('caught-up');
+    expect(model.disks.isVoid('a')).toBe(lost);
+  }
+});
+
+test('what was flushed is missed on a disk that has less, until the operator gives it up', () => {
+  const model = new Model();
+  const [first, second, third] = [model.write(['a']), model.write(['a']), model.write(['a'])];
+  for (const { position } of [second, first]) if (position) model.ledger.flushedUpTo(position);
+  const missing = (): Write[][] => [first, second, third].map(({ id }) => model.ledger.missingIn(holds(id)));
+  expect(missing()).toEqual([[second], [], []]);
+  model.ledger.forgetFlushes();
+  expect(missing()).toEqual([[], [], []]);
 });

@@ -1,4 +1,4 @@
-import { type CheckedCluster } from './checked-cluster';
+import { type CheckedCluster } from '../checker/checked-cluster';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
 

@@ -1,10 +1,5 @@
-import {
-  isAncestor,
-  type Position,
-  samePosition,
-  type WriteHistory,
-  type WriteRecord,
-} from './write-history';
+import { type Ledger, type Write } from './ledger';
+import { after, isAncestor, type Position, samePosition } from './position';
 
 /** What one disk is bound to hold. */
 interface DiskPosition {
@@ -17,7 +12,7 @@ interface DiskPosition {
   /** Its host stopped as Primary; until it meets these disks again either side's last unflushed writes may win. */
   readonly crashedFor: Set<string>;
   /**
-   * It failed under its Primary, at that moment of the history, while these disks were UpToDate: they win over it, also
+   * It failed under its Primary, at that moment of the ledger, while these disks were UpToDate: they win over it, also
    * when they have lost with their power what they had not flushed.
    */
   readonly failedBeside: Map<string, number>;
@@ -28,8 +23,6 @@ interface DiskPosition {
   readonly givesWayTo: Set<string>;
   /** What it had when its power failed last, if that was not on stable storage. */
   lostWithPower: Position | undefined;
-  /** The operator said that this disk's changes do not matter. */
-  discardable: boolean;
 }
 
 export type Meeting = 'same' | 'caught-up' | 'split-brain-resolved' | 'split-brain';
@@ -40,17 +33,18 @@ function giveUpTo(disk: DiskPosition, position: Position): void {
   if (!isAncestor(disk.durable, position)) disk.durable = position;
 }
 
-/** The positions of all disks of a device, by node name. */
+/** The positions of all disks of a device, by node name: which rollbacks a run with a careful operator tolerates. */
 export class DiskPositions {
   private readonly disks = new Map<string, DiskPosition>();
   private readonly rollBacks: { readonly to: Position; readonly from: Position }[] = [];
   /** Acknowledged writes were given up by a decision of the operator: contents are no longer checked. */
   diverged = false;
+  private readonly root: Position = { branch: { length: 0, fork: undefined }, length: 0 };
 
-  constructor(private readonly history: WriteHistory) {}
+  constructor(private readonly ledger: Ledger) {}
 
   add(node: string): void {
-    const start = this.history.root;
+    const start = this.root;
     this.disks.set(node, {
       current: start,
       durable: start,
@@ -59,7 +53,6 @@ export class DiskPositions {
       failedBeside: new Map(),
       givesWayTo: new Set(),
       lostWithPower: undefined,
-      discardable: false,
     });
   }
   private disk(node: string): DiskPosition {
@@ -85,19 +78,20 @@ export class DiskPositions {
   }
 
   /** Every one of `nodes` must have the write from now on. Returns what is wrong with that. */
-  acknowledge(record: WriteRecord, nodes: readonly string[]): string | undefined {
+  acknowledge(record: Write, nodes: readonly string[]): string | undefined {
     const [first] = nodes;
     if (first === undefined) {
-      this.history.end(record);
+      this.ledger.abandoned(record);
       return `write ${record.id} was acknowledged although no disk is UpToDate`;
     }
     this.noteNewBitmapUuid(first, nodes);
     const before = this.current(first);
     const apart = nodes.find((node) => !samePosition(this.current(node), before));
-    const after = this.history.acknowledge(record, before);
+    this.ledger.completed(record);
+    record.position = after(before);
     for (const node of nodes) {
       const disk = this.disk(node);
-      disk.current = disk.possible = after;
+      disk.current = disk.possible = record.position;
       disk.crashedFor.clear();
       disk.failedBeside.clear();
       disk.givesWayTo.clear();
@@ -140,12 +134,12 @@ export class DiskPositions {
     const disk = this.disk(node);
     for (const name of lost) disk.givesWayTo.add(name);
     for (const name of upToDate) {
-      disk.failedBeside.set(name, this.history.now);
+      disk.failedBeside.set(name, this.ledger.now);
       this.overtakeFailed(disk, this.disk(name));
     }
   }
   /** A write that began after the failure is there: what was complete before was flushed first (engine.md 10.3, 10.7). */
-  private confirmed({ issued }: WriteRecord, node: string): void {
+  private confirmed({ issued }: Write, node: string): void {
     for (const { failedBeside } of this.disks.values()) {
       const failed = failedBeside.get(node);
       if (failed !== undefined && issued > failed) failedBeside.delete(node);
@@ -221,14 +215,14 @@ export class DiskPositions {
   /** Its operator gave up what the disk holds. */
   invalidated(node: string): void {
     const disk = this.disk(node);
-    disk.current = disk.durable = disk.possible = this.history.root;
+    disk.current = disk.durable = disk.possible = this.root;
     disk.crashedFor.clear();
     // Until it is synced it wins over nobody, and then it has what its source has.
     for (const other of this.disks.values()) other.failedBeside.delete(node);
   }
   /** It is bound to no write. */
   isVoid(node: string): boolean {
-    return samePosition(this.disk(node).current, this.history.root);
+    return samePosition(this.disk(node).current, this.root);
   }
   /**
    * A disk whose data are not consistent takes those of whom it meets, be they older (engine.md 5.8): it is bound to
@@ -236,16 +230,13 @@ export class DiskPositions {
    */
   inconsistent(node: string): void {
     const { current } = this.disk(node);
-    if (samePosition(current, this.history.root)) return;
+    if (samePosition(current, this.root)) return;
     for (const [name, disk] of this.disks) {
       const held = disk.crashedFor.has(node) ? disk.possible : disk.current;
       if (name === node || !isAncestor(current, held)) continue;
       this.invalidated(node);
       return;
     }
-  }
-  discard(node: string): void {
-    this.disk(node).discardable = true;
   }
 
   /** Both disks are at `to` now, and what one of them lost as a crashed Primary is given up. */
@@ -315,15 +306,12 @@ export class DiskPositions {
       this.settle(one, two, olderWins ? older.current : newer.current, endsResync);
       return 'caught-up';
     }
-    const resolved = left.discardable !== right.discardable;
-    const isKept = !resolved && hasAll(left.current) && hasAll(right.current);
-    const wanted = left.discardable ? right : left;
-    // What a resync has brought counts, also over what was not to be discarded: that disk had nothing consistent.
-    const winner = (resolved || isKept) && source !== undefined ? this.disk(source) : wanted;
+    const isKept = hasAll(left.current) && hasAll(right.current);
+    // What a resync has brought counts.
+    const winner = isKept && source !== undefined ? this.disk(source) : left;
     const loser = winner === left ? right : left;
     loser.current = loser.durable = loser.possible = winner.current;
-    left.discardable = right.discardable = false;
-    if (!resolved && !isKept && !this.diverged) {
+    if (!isKept && !this.diverged) {
       this.diverged = true;
       return 'split-brain';
     }
