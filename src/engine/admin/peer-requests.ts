@@ -29,6 +29,7 @@ import { goesWithoutBitmap, STILL_ATTACHING } from './bitmap-slots';
 import { deletePeer, disconnect } from './disconnect';
 import { createConnection, createPath, destroyPath } from './object-tree';
 import { whenStored } from './stored-result';
+import { noteLeftDisks } from '../state/members';
 
 function checkName(resource: Resource, name: string): ControlReply | undefined {
   const refused = connectionNameRefusal(name);
@@ -160,7 +161,7 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   if (request.peerNodeId < 0 || request.peerNodeId >= MAX_NODES)
     return answer(refuse(ErrorCode.InvalidPeerNodeId));
   if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
-  resource.leftDisks &= ~nodeBit(request.peerNodeId);
+  noteLeftDisks(resource, nodeBit(request.peerNodeId), false);
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
     if (slot === undefined || (slot.bitmapIndex < 0 && slot.flags === 0)) continue;

@@ -11,7 +11,7 @@ import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion, noteWhyPrimary } from '../roles/set-role';
 import { sendUuids } from '../send/announce';
 import { recallExposedUuid } from '../state/exposed-uuid';
-import { countAsVoter } from '../state/members';
+import { countAsVoter, noteLeftDisks } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVotes } from '../twopc/keep-votes';
@@ -68,7 +68,7 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
 }
 
 export function recallVotes(resource: Resource, { votes = [], leftDisks = [] }: ResourceRecord): void {
-  for (const node of leftDisks) resource.leftDisks |= nodeBit(node);
+  for (const node of leftDisks) noteLeftDisks(resource, nodeBit(node), true);
   keepVotes(resource, nodesOf(resource.connections.filter(({ peerNodeId }) => votes.includes(peerNodeId))));
 }
 

@@ -8,6 +8,10 @@ import { type Device, directlyConnected, ownNode, type PeerDevice, type Resource
 import { type DeviceChange, type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 
+export function noteLeftDisks(resource: Resource, nodes: NodeMask, areLeft: boolean): void {
+  resource.leftDisks = areLeft ? resource.leftDisks | nodes : resource.leftDisks & ~nodes;
+}
+
 export function setMembers(resource: Resource, members: NodeMask): void {
   const before = resource.members;
   if (before === members) return;
@@ -35,7 +39,7 @@ export function updateMembers(change: StateChange, options: ChangeOptions): void
   const { Connected } = ConnectionState;
   const joining = change.links.filter((link) => link.old.cstate < Connected && link.new.cstate === Connected);
   const joined = nodesOf(joining.map(({ connection }) => connection));
-  resource.leftDisks &= ~joined;
+  noteLeftDisks(resource, joined, false);
   setMembers(resource, members | joined);
 }
 

@@ -3,6 +3,7 @@ import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
 import { complement, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';
+import { noteLeftDisks } from '../state/members';
 
 /** The disk state of a connecting peer is known only from its handshake. */
 const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
@@ -22,7 +23,7 @@ export function keepVoteForLostPeer(connection: Connection): void {
 }
 
 export function noteLeftDisk({ resource, peerNodeId, peerDevices }: Connection): void {
-  if (peerDevices.some(wantsBitmap)) resource.leftDisks |= nodeBit(peerNodeId);
+  if (peerDevices.some(wantsBitmap)) noteLeftDisks(resource, nodeBit(peerNodeId), true);
 }
 
 export function keepVotes(resource: Resource, nodes: NodeMask): void {
