@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { DaemonLog } from '../../src/daemon/logs/daemon-log';
-import { plainName } from '../../src/engine/connection/plain-name';
+import { plainName } from '../../src/engine/connection/agree';
 
 const SECRET = 'hunter2 and more';
 const launcher = path.resolve(__dirname, '../../bin/drbdadm');

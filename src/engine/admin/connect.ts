@@ -6,7 +6,7 @@ import { takeConnectOptions } from '../model/connect-options';
 import { type Connection } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
 import { type WaiterHandle, whenStateChanges } from '../model/waiters';
-import { afterDeferred, changeState } from '../state/transaction';
+import { afterDeferred, setState } from '../state/transaction';
 import { type Answer, invalid, OK, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 
@@ -56,8 +56,7 @@ function connect(connection: Connection, request: Connect, answer: Answer): void
   }
   forgetRefusalOnConnect(connection);
   takeConnectOptions(connection, request);
-  const code = changeState(resource, { tag: 'connect', verbose: true }, () => {
-    connection.next.cstate = ConnectionState.Unconnected;
-  });
+  const options = { tag: 'connect', verbose: true };
+  const code = setState(connection, { cstate: ConnectionState.Unconnected }, options);
   afterDeferred(resource, () => answer(isSuccess(code) ? OK : refuse(code)));
 }

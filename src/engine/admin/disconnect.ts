@@ -116,10 +116,9 @@ function tryDisconnect(
       return tryDisconnect(connection, options, round + 1, done);
     }
     if (code === StateCode.AlreadyStandAlone) return done(StateCode.Success, infoTexts);
-    if (code === StateCode.IsDiskless || code === StateCode.LowerThanOutdated) {
-      return finish(connection, options, setDisconnecting(connection, options.tag), infoTexts, done);
-    }
-    finish(connection, options, code, infoTexts, done);
+    const cannotOutdate = code === StateCode.IsDiskless || code === StateCode.LowerThanOutdated;
+    const result = cannotOutdate ? setDisconnecting(connection, options.tag) : code;
+    finish(connection, options, result, infoTexts, done);
   });
 }
 

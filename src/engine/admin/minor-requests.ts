@@ -63,8 +63,7 @@ export function deleteMinor(device: Device, _request: DeleteMinor, answer: Answe
 }
 
 export function detachMinor(device: Device, request: Detach, answer: Answer): void {
-  const { force, diskless } = request;
-  detach(device, { force, diskless, tag: 'detach' }, (code, infoTexts) => answer(refuse(code, ...infoTexts)));
+  detach(device, { ...request, tag: 'detach' }, (code, infoTexts) => answer(refuse(code, ...infoTexts)));
 }
 
 export function changeDiskOptions(device: Device, request: ChangeDiskOptions, answer: Answer): void {

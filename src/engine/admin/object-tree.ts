@@ -27,8 +27,8 @@ export function destroyResource(resource: Resource): void {
 
 export function createDevice(resource: Resource, minor: number, vnr: number, options: DeviceOptions): Device {
   const device = new Device(resource, minor, vnr, options);
-  const place = resource.devices.findIndex((other) => other.vnr > vnr);
-  resource.devices.splice(place < 0 ? resource.devices.length : place, 0, device);
+  resource.devices.push(device);
+  resource.devices.sort((one, two) => one.vnr - two.vnr);
   resource.host.minors.set(minor, device);
   for (const connection of resource.connections) createPeerDevice(device, connection);
   resource.host.notices.deviceCreated(device);
@@ -87,8 +87,8 @@ function createPeerDevice(device: Device, connection: Connection): void {
     peerDevice.now.pdsk = peerDevice.next.pdsk = DiskState.Outdated;
   lookUpBitmapSlot(peerDevice);
   device.peerDevices.unshift(peerDevice);
-  const place = connection.peerDevices.findIndex((other) => other.device.vnr > device.vnr);
-  connection.peerDevices.splice(place < 0 ? connection.peerDevices.length : place, 0, peerDevice);
+  connection.peerDevices.push(peerDevice);
+  connection.peerDevices.sort((one, two) => one.device.vnr - two.device.vnr);
 }
 
 function remove<T>(list: T[], item: T): void {

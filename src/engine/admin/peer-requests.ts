@@ -31,13 +31,6 @@ import { createConnection, createPath, destroyPath } from './object-tree';
 import { whenStored } from './stored-result';
 import { noteLeftDisks } from '../state/members';
 
-function checkName(resource: Resource, name: string): ControlReply | undefined {
-  const refused = connectionNameRefusal(name);
-  if (refused !== undefined) return refuseWith(refused);
-  const exists = resource.connections.some((other) => other.name === name);
-  return exists ? refuse(ErrorCode.AlreadyExists, 'name already exists') : undefined;
-}
-
 /** Combinations the kernel refuses, here and in net-options (9.7). */
 function checkNetOptions(host: HostState, options: NetOptions, old?: Connection): ControlReply | undefined {
   const areBothPrimary = old?.now.peerRole === Role.Primary && old.resource.isPrimary;
@@ -72,8 +65,12 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
   if (resource.devices.some(goesWithoutBitmap))
     return answer(invalid('Cannot add a peer while having a disk without an allocated bitmap'));
   const name = request.options._name ?? '';
+  const refused = connectionNameRefusal(name);
+  if (refused !== undefined) return answer(refuseWith(refused));
+  if (resource.connections.some((other) => other.name === name))
+    return answer(refuse(ErrorCode.AlreadyExists, 'name already exists'));
   const options = netOptions(request.options);
-  const wrong = checkName(resource, name) ?? checkNetOptions(host, options);
+  const wrong = checkNetOptions(host, options);
   if (wrong !== undefined) return answer(wrong);
   createConnection(resource, peerNodeId, name, options);
   answer(OK);

@@ -43,7 +43,10 @@ export function resize(device: Device, request: Resize, answer: Answer): void {
   const followed = (result: DisksFollowed): void => {
     const defect = backing === device.backing ? REFUSALS[result] : ErrorCode.NoDisk;
     if (defect !== undefined) return answer(refuse(defect));
-    if (geometry !== undefined && result === 'moved') logGeometry(device, geometry);
+    if (geometry !== undefined && result === 'moved') {
+      const layout = `al-stripes = ${geometry.alStripes}, al-stripe-size-kB = ${geometry.alStripeSize4k * 4}`;
+      logLine(device, 'info', `Changed AL layout to ${layout}`);
+    }
     if (!mayBeResized(device)) return answer(refuse(ErrorCode.ResizeResync));
     agree(device, request, answer);
   };
@@ -61,10 +64,6 @@ function wantedGeometry(
   if (stripes * stripeKib > LARGEST_LOG) return ErrorCode.MetaLayoutTooBig;
   if (stripes * stripeKib < SMALLEST_LOG || stripeKib < 4) return ErrorCode.MetaLayoutTooSmall;
   return { alStripes: stripes, alStripeSize4k: Math.floor(stripeKib / 4) };
-}
-function logGeometry(device: Device, { alStripes, alStripeSize4k }: ActivityLogGeometry): void {
-  const text = `Changed AL layout to al-stripes = ${alStripes}, al-stripe-size-kB = ${alStripeSize4k * 4}`;
-  logLine(device, 'info', text);
 }
 
 const REFUSALS: Partial<Record<DisksFollowed, number>> = {

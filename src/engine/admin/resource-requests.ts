@@ -113,7 +113,7 @@ function disconnectAll(resource: Resource, answer: Answer): void {
 }
 function detachAll(resource: Resource, index: number, answer: Answer): void {
   const device = resource.devices[index];
-  if (device === undefined) return finishDown(resource, answer);
+  if (device === undefined) return afterDeferred(resource, () => finishDown(resource, answer));
   if (device.now.disk === DiskState.Diskless) return detachAll(resource, index + 1, answer);
   detach(device, { force: false, diskless: false, tag: 'down' }, (code, infoTexts) => {
     if (isSuccess(code)) return detachAll(resource, index + 1, answer);
@@ -122,9 +122,7 @@ function detachAll(resource: Resource, index: number, answer: Answer): void {
 }
 
 function finishDown(resource: Resource, answer: Answer): void {
-  afterDeferred(resource, () => {
-    for (const device of [...resource.devices]) destroyDevice(device);
-    destroyResource(resource);
-    answer(OK);
-  });
+  for (const device of [...resource.devices]) destroyDevice(device);
+  destroyResource(resource);
+  answer(OK);
 }

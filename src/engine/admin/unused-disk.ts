@@ -12,21 +12,16 @@ const MIB = 1024 * 1024;
 const USUAL_LOSS = 1 / 64;
 const SMALL = (4 * MIB) / SECTOR;
 
-function warning({ dataDisk, maxSectors, superblock }: BackingDevice): string | undefined {
-  const sectors = Math.floor(dataDisk.size / SECTOR);
-  if (maxSectors + sectors * USUAL_LOSS + SMALL >= sectors) return undefined;
-  const bits = dataDisk.size / superblock.bmBytesPerBit;
-  const needed = Math.ceil(((bits / 8) * superblock.bmMaxPeers) / MIB) + 1;
-  return (
-    `The meta-disk is too small: only ${sizeText(maxSectors)} of ${sizeText(sectors)} can be used. ` +
-    `The whole disk needs a meta-disk of ${needed} MB, or internal meta-data.`
-  );
-}
-
 /** Logs the warning, and adds it to the reply to `attach`. */
 export function tellUnusedDisk(device: Device, backing: BackingDevice, answer: Answer): Answer {
-  const text = warning(backing);
-  if (text === undefined) return answer;
+  const { dataDisk, maxSectors, superblock } = backing;
+  const sectors = Math.floor(dataDisk.size / SECTOR);
+  if (maxSectors + sectors * USUAL_LOSS + SMALL >= sectors) return answer;
+  const bits = dataDisk.size / superblock.bmBytesPerBit;
+  const needed = Math.ceil(((bits / 8) * superblock.bmMaxPeers) / MIB) + 1;
+  const text =
+    `The meta-disk is too small: only ${sizeText(maxSectors)} of ${sizeText(sectors)} can be used. ` +
+    `The whole disk needs a meta-disk of ${needed} MB, or internal meta-data.`;
   logLine(device, 'warning', text);
   return (reply) =>
     answer(isSuccess(reply.code) ? { ...reply, infoTexts: [...reply.infoTexts, text] } : reply);

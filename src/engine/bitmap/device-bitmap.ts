@@ -165,7 +165,7 @@ export class DeviceBitmap {
   }
   /** The same, but bits that are also set in slot `guard` stay set. */
   clearRangeWhereClear(slot: number, guard: number, sector: number, sectors: number): number {
-    const guarded = guard >= 0 && guard !== slot && this.count(guard) > 0;
+    const guarded = guard !== slot && this.count(guard) > 0;
     const [from, to] = [this.coveredFrom(sector), this.coveredTo(sector, sectors)];
     return this.clearBits(slot, from, to, guarded ? guard : -1);
   }

@@ -71,24 +71,9 @@ export class SlotBits {
     let part = counts.nextUnfilled(Math.floor(from / PART_BITS));
     for (; part * PART_BITS < end; part = counts.nextUnfilled(part + 1)) {
       const start = part * PART_BITS;
-      this.setIn(part, Math.max(0, from - start), Math.min(end - start, PART_BITS));
+      this.write(part, Math.max(0, from - start), Math.min(end - start, PART_BITS), ALL);
     }
     return this.count - before;
-  }
-  private setIn(part: number, from: number, end: number): void {
-    if (this.counts.of(part) === 0 && from === 0 && end === this.counts.sizeOf(part))
-      return this.fill(part, end, PAGE_SET);
-    const words = this.open(part);
-    let changed = 0;
-    for (let word = from >>> 5; word * 32 < end; word++) {
-      const old = words[word] ?? 0;
-      const now = (old | maskOf(word, from, end)) >>> 0;
-      if (now === old) continue;
-      words[word] = now;
-      changed += popcount(now ^ old);
-      this.touch(part, word, PAGE_SET);
-    }
-    this.close(part, words, changed);
   }
 
   /** Clears `from`..`end`-1, but for those that are set in `guard`. Returns how many are newly clear. */
@@ -99,25 +84,28 @@ export class SlotBits {
     for (; part * PART_BITS < end; part = counts.nextWithBits(part + 1)) {
       const start = part * PART_BITS;
       if (guard === undefined || guard.counts.of(part) < counts.sizeOf(part))
-        this.clearIn(part, Math.max(0, from - start), Math.min(end - start, PART_BITS), guard?.mixed[part]);
+        this.write(part, Math.max(0, from - start), Math.min(end - start, PART_BITS), 0, guard?.mixed[part]);
     }
     return before - this.count;
   }
-  private clearIn(part: number, from: number, end: number, guard: Uint32Array | undefined): void {
+  /** Gives bits `from`..`end`-1 of a part the pattern, which is all zero or all one, but for those that are set in `guard`. */
+  private write(part: number, from: number, end: number, pattern: number, guard?: Uint32Array): void {
     const size = this.counts.sizeOf(part);
-    if (this.counts.of(part) === size && from === 0 && end === size && guard === undefined)
-      return this.fill(part, 0, PAGE_CLEARED);
+    const count = pattern === 0 ? 0 : size;
+    const kind = pattern === 0 ? PAGE_CLEARED : PAGE_SET;
+    if (this.counts.of(part) === size - count && from === 0 && end === size && guard === undefined)
+      return this.fill(part, count, kind);
     const words = this.open(part);
-    let changed = 0;
+    let change = 0;
     for (let word = from >>> 5; word * 32 < end; word++) {
       const old = words[word] ?? 0;
-      const now = (old & ((guard?.[word] ?? 0) | ~maskOf(word, from, end))) >>> 0;
-      if (now === old) continue;
-      words[word] = now;
-      changed += popcount(now ^ old);
-      this.touch(part, word, PAGE_CLEARED);
+      const flipped = (old ^ pattern) & maskOf(word, from, end) & ~(guard?.[word] ?? 0);
+      if (flipped === 0) continue;
+      words[word] = old ^ flipped;
+      change += popcount(flipped >>> 0);
+      this.touch(part, word, kind);
     }
-    this.close(part, words, -changed);
+    this.close(part, words, pattern === 0 ? -change : change);
   }
 
   /** The whole part was all set or all clear, and is the other now. */
@@ -207,30 +195,24 @@ export class SlotBits {
 
   /** First set bit of `from`..`end`-1, -1 if there is none. */
   findSet(from: number, end: number): number {
-    for (let bit = from; bit < end;) {
-      const part = this.counts.nextWithBits(Math.floor(bit / PART_BITS));
-      const start = part * PART_BITS;
-      const words = this.mixed[part];
-      const first = Math.max(0, bit - start);
-      const found = start + (words ? findIn(words, first, 0) : first);
-      if (found >= end) return -1;
-      if (found < start + PART_BITS) return found;
-      bit = found;
-    }
-    return -1;
+    const found = this.find(from, end, 0);
+    return found < end ? found : -1;
   }
   /** First clear bit at or after `from`; the number of bits if there is none. */
   findClear(from: number): number {
-    for (let bit = from; bit < this.bits;) {
-      const part = this.counts.nextUnfilled(Math.floor(bit / PART_BITS));
+    return this.find(from, this.bits, ALL);
+  }
+  private find(from: number, end: number, pattern: number): number {
+    for (let bit = from; bit < end;) {
+      const next = Math.floor(bit / PART_BITS);
+      const part = pattern === 0 ? this.counts.nextWithBits(next) : this.counts.nextUnfilled(next);
       const start = part * PART_BITS;
       const words = this.mixed[part];
       const first = Math.max(0, bit - start);
-      const found = start + (words ? findIn(words, first, ALL) : first);
-      if (found < start + PART_BITS) return Math.min(this.bits, found);
-      bit = found;
+      bit = start + (words ? findIn(words, first, pattern) : first);
+      if (bit < start + PART_BITS) return Math.min(end, bit);
     }
-    return this.bits;
+    return end;
   }
 
   /** Puts the words of this slot into a page of the disk, which is all zeros. */

@@ -20,7 +20,6 @@ import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
 import { integrityDigest } from '../send/packet-sender';
-import { plainName } from './plain-name';
 
 /** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
 type AgreeStep = 'go-on' | 'give-up' | 'retry';
@@ -217,6 +216,12 @@ export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'
   forgetRefusal(connection);
   return 'ok';
 }
+
+/**
+ * Makes a name from a peer safe to log, display and send again. Every character that is not printable ASCII, and could be a terminal escape
+ * or start another log line, becomes a question mark, so the name gets no longer.
+ */
+export const plainName = (name: string): string => name.replace(/[^ -~]/g, '?');
 
 /** The peer changed its settings while connected: they hold for both (wire-protocol.md 7.3). */
 export function onProtocolUpdate(

@@ -34,10 +34,6 @@ function kindOfInitialPacket(packet: Uint8Array): StreamKind | undefined {
   return command === INITIAL_META ? 'control' : undefined;
 }
 
-export interface ArrivedStream {
-  readonly held: HeldStream;
-  readonly kind: StreamKind;
-}
 export interface ArrivalWaiter {
   /** A stream is ready to be taken. */
   onArrived(): void;
@@ -50,7 +46,7 @@ export interface ArrivalWaiter {
 export class ArrivingStreams {
   /** Oldest first. */
   private readonly silent = new Map<HeldStream, TimerHandle>();
-  private readonly arrived: ArrivedStream[] = [];
+  private readonly arrived: { readonly held: HeldStream; readonly kind: StreamKind }[] = [];
 
   /** `patience`: milliseconds for the first packet. */
   constructor(
@@ -74,7 +70,7 @@ export class ArrivingStreams {
   get hasOpenStream(): boolean {
     return this.arrived.some(({ held }) => !held.closed);
   }
-  take(): ArrivedStream | undefined {
+  take() {
     return this.arrived.shift();
   }
   clear(): void {
@@ -93,8 +89,7 @@ export class ArrivingStreams {
     const kind = first === 'failed' ? undefined : kindOfInitialPacket(first);
     if (kind === undefined) {
       this.drop(held);
-      this.waiter.onNotArrived();
-      return;
+      return this.waiter.onNotArrived();
     }
     this.forget(held);
     this.arrived.push({ held, kind });

@@ -104,15 +104,14 @@ export class BalancedPaths {
       return;
     }
     const { scheduler } = connection.resource.host.ports;
-    const surroundings = { scheduler, grace: connection.options.pingTimeout * 100 };
-    const streams = {
-      data: new BalancedStream(data, { ...surroundings, onFirstChunk: (first) => this.agreeOn(first) }),
-      control: new BalancedStream(control, surroundings),
+    const grace = connection.options.pingTimeout * 100;
+    this.streams = {
+      data: new BalancedStream(data, scheduler, grace, (first) => this.agreeOn(first)),
+      control: new BalancedStream(control, scheduler, grace),
     };
-    this.streams = streams;
     this.waiter.onEstablished({
-      data: new HeldStream(streams.data, path),
-      control: new HeldStream(streams.control, path, control.accepted),
+      data: new HeldStream(this.streams.data, path),
+      control: new HeldStream(this.streams.control, path, control.accepted),
       path,
     });
   }

@@ -30,13 +30,6 @@ class Flow {
   constructor(readonly held: HeldStream) {}
 }
 
-export interface BalancedSurroundings {
-  readonly scheduler: Scheduler;
-  /** Milliseconds that the other sockets may still deliver when one has ended. */
-  readonly grace: number;
-  onFirstChunk?(path: Path): void;
-}
-
 const header = new Uint8Array(CHUNK_HEADER_BYTES);
 const headerView = new DataView(header.buffer);
 
@@ -60,7 +53,10 @@ export class BalancedStream implements ByteStream {
 
   constructor(
     first: HeldStream,
-    private readonly surroundings: BalancedSurroundings,
+    private readonly scheduler: Scheduler,
+    /** Milliseconds that the other sockets may still deliver when one has ended. */
+    private readonly grace: number,
+    private readonly onFirstChunk?: (path: Path) => void,
   ) {
     ({ local: this.local, remote: this.remote, localIsGreater: this.localIsGreater } = first.stream);
     this.sending = this.attach(first);
@@ -146,7 +142,7 @@ export class BalancedStream implements ByteStream {
     this.deliverSoon();
   }
   private deliverSoon(): void {
-    if (!this.delivering) this.surroundings.scheduler.soon({ run: () => this.deliver() });
+    if (!this.delivering) this.scheduler.soon({ run: () => this.deliver() });
   }
   private deliver(): void {
     if (this.delivering) return;
@@ -169,7 +165,7 @@ export class BalancedStream implements ByteStream {
     let taken = 0;
     for (const { sequence, bytes, isLast } of flow.pieces) {
       if (sequence !== this.expected || this.paused || this.receiver === undefined) break;
-      if (sequence === 1) this.surroundings.onFirstChunk?.(flow.held.path);
+      if (sequence === 1) this.onFirstChunk?.(flow.held.path);
       taken++;
       flow.earlyBytes -= bytes.length + (isLast ? CHUNK_HEADER_BYTES : 0);
       if (isLast) this.expected = (this.expected + 1) >>> 0;
@@ -189,7 +185,7 @@ export class BalancedStream implements ByteStream {
     flow.ended = true;
     if (error !== 0) this.failure ??= error;
     // A peer that disconnects closes all sockets, and its last packet may be on another one.
-    this.graceTimer ??= this.surroundings.scheduler.after(this.surroundings.grace, {
+    this.graceTimer ??= this.scheduler.after(this.grace, {
       onTimer: () => {
         this.failure ??= 0;
         this.deliver();

@@ -13,7 +13,7 @@ import { arePrimariesIncapable, type ClusterChange } from '../model/twopc-state'
 import { wakeStateWaiters } from '../model/waiters';
 import { forceSecondary } from '../state/force-secondary';
 import { noteFarPrimaries } from '../state/note-far-primaries';
-import { changeState } from '../state/transaction';
+import { setState } from '../state/transaction';
 import { ownTurn } from '../twopc/connect-turns';
 import { changeClusterWide } from '../twopc/coordinator';
 import { editConnect } from '../twopc/remote-edit';
@@ -87,9 +87,7 @@ function afterFailure(connection: Connection, code: number): void {
   }
   if (code === StateCode.HandshakeDisconnect || refused) {
     connection.link.sendData({ type: 'P_DISCONNECT', volume: NO_VOLUME });
-    changeState(resource, { tag: 'connect-failed', hard: true }, () => {
-      connection.next.cstate = ConnectionState.Disconnecting;
-    });
+    setState(connection, { cstate: ConnectionState.Disconnecting }, { tag: 'connect-failed', hard: true });
     return;
   }
   noteRefusal(connection, { kind: 'state-refused', code });

@@ -39,6 +39,7 @@ export function logTransport({ resource, name, options }: Connection, level: Log
 export class EstablishStreams implements ConnectWaiter {
   private held: Partial<Record<StreamKind, HeldStream>> = {};
   private readonly arriving: ArrivingStreams;
+  private readonly isBalanced = this.balancedPath !== undefined;
   private interests: IncomingInterest[] = [];
   private pathIndex = 0;
   private attempt: ConnectAttempt | undefined;
@@ -65,9 +66,6 @@ export class EstablishStreams implements ConnectWaiter {
     const patience = connection.options.pingTimeout * 4 * 100;
     this.arriving = new ArrivingStreams(scheduler, patience, arrivals, this.isBalanced);
   }
-  private get isBalanced(): boolean {
-    return this.balancedPath !== undefined;
-  }
   private get hasBoth(): boolean {
     return this.held.data !== undefined && this.held.control !== undefined;
   }
@@ -80,7 +78,10 @@ export class EstablishStreams implements ConnectWaiter {
       path,
       options: this.connection.options,
       onIncoming: (stream: ByteStream) => this.arriving.add(stream, path),
-      onListenFailed: (error: ErrnoCode) => this.onListenFailed(error),
+      onListenFailed: (error: ErrnoCode) => {
+        logTransport(this.connection, 'error', `Failed to initiate connection, err=-${error}`);
+        this.fail(`listen: ${error}`);
+      },
     }));
     for (const interest of this.interests) this.incoming.add(interest);
     if (this.stage !== 'stopped') this.tryConnect();
@@ -149,8 +150,7 @@ export class EstablishStreams implements ConnectWaiter {
       const { data, control } = this.held;
       if (data !== undefined && control !== undefined) {
         this.finish();
-        this.waiter.onEstablished({ data, control, path: data.path });
-        return;
+        return this.waiter.onEstablished({ data, control, path: data.path });
       }
       // Through a forwarded port every connect succeeds, even when the peer has both streams and no longer listens.
       if (this.arriving.hasOpenStream) this.waitForIncoming();
@@ -197,10 +197,6 @@ export class EstablishStreams implements ConnectWaiter {
     this.timer?.cancel();
     if (this.hasBoth) this.waitForCrossing();
     else this.tryConnect();
-  }
-  private onListenFailed(error: ErrnoCode): void {
-    logTransport(this.connection, 'error', `Failed to initiate connection, err=-${error}`);
-    this.fail(`listen: ${error}`);
   }
   private fail(reason: string): void {
     this.stop();

@@ -3,7 +3,9 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type PacketName } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { onPeerDagtag } from '../handshake/lost-primary';
+import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import {
@@ -18,26 +20,28 @@ import {
   peerFault,
   type VolumeHandler,
 } from '../model/packet-handler';
+import { uuidsOfPacket } from '../model/peer-uuids';
 import { noteRefusal } from '../model/refusals';
+import { MAX_NODES, nodesIn } from '../node-mask';
 import { noteReplicationStopped } from '../out-of-sync/peer-data';
+import { reconcile } from '../reconcile/reconcile';
+import { sendBehindUuids } from '../send/announce';
 import { onPing, onPingAck } from '../send/keep-alive';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
-import { changeState, setState } from '../state/transaction';
+import { refreshDerivedState, setState } from '../state/transaction';
 import { onPrepareResize, onTwopcReply, onVerdict } from '../twopc/participant';
 import { onPrepareInTurn } from '../twopc/waiting-prepares';
-import { onProtocol, onProtocolUpdate } from './agree';
-import { plainName } from './plain-name';
-import { receiveSizes } from './receive-sizes';
+import { receiveCurrentUuid } from '../uuid/receive-new-current';
+import { receiveUuids } from '../uuid/receive-uuids';
+import { onProtocol, onProtocolUpdate, plainName } from './agree';
+import { adoptPostponedSizes, receiveSizes } from './receive-sizes';
 import { receiveRole, receiveState } from './receive-state';
-import { onCurrentUuid, onUuids } from './receive-uuids';
 
 /** The peer has refused the connection for good (engine.md 5.4). */
 function receiveDisconnect(connection: Connection): HandlerResult {
   noteRefusal(connection, { kind: 'refused-by-peer' });
-  const code = changeState(connection.resource, { tag: 'receive-disconnect', hard: true }, () => {
-    connection.next.cstate = ConnectionState.Disconnecting;
-  });
-  if (code < StateCode.Success)
+  const options = { tag: 'receive-disconnect', hard: true };
+  if (setState(connection, { cstate: ConnectionState.Disconnecting }, options) < StateCode.Success)
     return peerFault(connection, 'unexpected-packet', 'Unexpected data packet Disconnect');
   return giveUp(connection);
 }
@@ -72,6 +76,29 @@ export function receiveSyncParameters(
   }
   noteVerifyAlgorithm(connection, verifyAlg);
   return 'ok';
+}
+
+function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>): HandlerResult {
+  const mask = packet.bitmapUuidsMask;
+  if (mask >> BigInt(MAX_NODES) !== 0n || nodesIn(mask).length > packet.otherUuids.length)
+    return peerFault(peerDevice, 'malformed', `Bitmap UUIDs of nodes 0x${mask.toString(16)} missing`);
+  const sized = adoptPostponedSizes(peerDevice, packet.current);
+  if (sized !== 'ok') return sized;
+  const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
+  const compare = (): void => resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
+  // A comparison that we start must follow our UUIDs, which may still be waiting to be stored.
+  if (next !== 'nothing' && (packet.flags & UUID_FLAG.RESYNC) === 0n) sendBehindUuids(peerDevice, compare);
+  else if (next !== 'nothing') compare();
+  refreshDerivedState(peerDevice.resource, 'receive-uuids');
+  reconcile(peerDevice.device);
+  return 'ok';
+}
+
+function onCurrentUuid(peerDevice: PeerDevice, packet: PacketOf<'P_CURRENT_UUID'>): void {
+  receiveCurrentUuid(peerDevice, packet.uuid, packet.weakNodes);
+  refreshDerivedState(peerDevice.resource, 'receive-current-uuid');
+  reconcile(peerDevice.device);
+  peerDevice.resource.host.notices.peerDeviceChanged(peerDevice);
 }
 
 function receiveReplication(peerDevice: PeerDevice, { enable }: PacketOf<'P_ENABLE_REPLICATION'>): void {
@@ -126,7 +153,6 @@ function afterNegotiation(handle: VolumeHandler): VolumeHandler {
   };
 }
 
-/** All handlers, those of the data path included. */
 export function handlerTable(dataPath: HandlerTable): HandlerTable {
   const volume = new Map([...dataPath.volume, ...volumeHandlers]);
   for (const name of ['P_BITMAP', 'P_COMPRESSED_BITMAP'] as const) {

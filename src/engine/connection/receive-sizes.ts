@@ -226,15 +226,12 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';
-  if (device.size > size && resource.isPrimary) {
-    if (canFollow) {
-      noteHandshakeResult(peerDevice, 'retry');
-      return 'ok';
-    }
+  if (device.size < size || !resource.isPrimary) resize(device, size);
+  else if (canFollow) noteHandshakeResult(peerDevice, 'retry');
+  else {
     const text = `The peer's device size is too small! (${size} < ${device.size} sectors); demote me first!`;
     return refuse(peerDevice, text);
   }
-  resize(device, size);
   return 'ok';
 }
 

@@ -14,7 +14,7 @@ import { type HandlerResult, type HandlerTable, peerFault, type PeerFault } from
 import { noteRefusal } from '../model/refusals';
 import { type ErrnoCode, type Path } from '../ports';
 import { evaluateFencing } from '../roles/fencing';
-import { controlActivity, releasePingWaiters, startKeepAlive } from '../send/keep-alive';
+import { controlActivity, releasePingWaiters, startKeepAlive, watchSending } from '../send/keep-alive';
 import { runHelper } from '../send/run-helper';
 import { lookAtAllDisks } from '../size/look-at-disks';
 import { afterDeferred, changeState, setState } from '../state/transaction';
@@ -27,7 +27,6 @@ import { beginConnecting } from './connect-transaction';
 import { encryptStreams } from './encrypt-streams';
 import { type EstablishedStreams, EstablishStreams } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
-import { watchSending } from './send-stall';
 
 /** Milliseconds before a failed handshake is tried again. */
 const RETRY_PAUSE = 1000;
@@ -82,10 +81,8 @@ export class Receiver {
   start(connection: Connection): void {
     const { link } = connection;
     if (link.phase !== 'down' || connection.now.cstate !== ConnectionState.Unconnected) return;
-    const code = changeState(connection.resource, { tag: 'connecting', verbose: true }, () => {
-      connection.next.cstate = ConnectionState.Connecting;
-    });
-    if (code < StateCode.Success) return;
+    const options = { tag: 'connecting', verbose: true };
+    if (setState(connection, { cstate: ConnectionState.Connecting }, options) < StateCode.Success) return;
     link.phase = 'establishing';
     if (!link.beginAttempt()) return this.establish(connection);
     const timer = connection.resource.after(RETRY_PAUSE, () => this.establish(connection));
@@ -162,10 +159,9 @@ export class Receiver {
     link.phase = 'down';
     const { cstate } = connection.now;
     const { Disconnecting, StandAlone, Unconnected } = ConnectionState;
-    if (cstate === Disconnecting || cstate > Unconnected)
-      changeState(resource, { tag: 'disconnected', hard: true, verbose: true }, () => {
-        connection.next.cstate = cstate === Disconnecting ? StandAlone : Unconnected;
-      });
+    const options = { tag: 'disconnected', hard: true, verbose: true };
+    if (cstate === Disconnecting) setState(connection, { cstate: StandAlone }, options);
+    else if (cstate > Unconnected) setState(connection, { cstate: Unconnected }, options);
     afterLoss(connection);
     if (connection.now.cstate === Unconnected) afterDeferred(resource, () => this.start(connection));
   }
@@ -177,9 +173,8 @@ export class Receiver {
     const { link } = connection;
     const { attempt } = link;
     connection.resource.soon(() => {
-      if (link.attempt !== attempt || link.phase === 'cleanup') return;
-      if (link.phase !== 'down') this.cleanUp(connection);
-      else if (connection.now.cstate === ConnectionState.Disconnecting) this.afterCleanup(connection);
+      const hasWork = link.phase !== 'down' || connection.now.cstate === ConnectionState.Disconnecting;
+      if (link.attempt === attempt && hasWork) this.cleanUp(connection);
     });
   }
 
@@ -219,16 +214,13 @@ export class Receiver {
     const isWanted = whileEstablishing(connection);
     link.establishing = undefined;
     lookAtAllDisks(connection.resource, () => {
-      if (!isWanted()) destroy(streams);
-      else if (connection.options.tls && link.balanced === undefined) this.encryptFirst(connection, streams);
-      else this.onEstablished(connection, streams);
-    });
-  }
-  private encryptFirst(connection: Connection, streams: EstablishedStreams): void {
-    encryptStreams(connection, streams, {
-      isWanted: whileEstablishing(connection),
-      onEncrypted: (encrypted) => this.onEstablished(connection, encrypted),
-      onFailed: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
+      if (!isWanted()) return destroy(streams);
+      if (!connection.options.tls || link.balanced) return this.onEstablished(connection, streams);
+      encryptStreams(connection, streams, {
+        isWanted,
+        onEncrypted: (encrypted) => this.onEstablished(connection, encrypted),
+        onFailed: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
+      });
     });
   }
   private onNotEncrypted(connection: Connection, reason: string, lasting: boolean): void {

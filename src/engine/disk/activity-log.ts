@@ -24,10 +24,11 @@ import {
 } from '../../metadata/activity-log';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { type ErrnoCode, type TimerHandle } from '../ports';
+import { AgeList } from './age-list';
 import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
 import { ExtentForecast } from './extent-forecast';
-import { AL_EXTENT_SECTORS, extentOfSector, IdleSlots, pagesOfExtents, Slot } from './extents';
+import { AL_EXTENT_SECTORS, extentOfSector, pagesOfExtents, Slot } from './extents';
 import { flushBefore, type MetaDataTarget, MetaDataWriter } from './meta-data-writer';
 
 /** An extent is dropped after IDLE_TICKS idle ticks of TICK milliseconds each, unless the log holds only FEW extents. */
@@ -65,7 +66,8 @@ export class ActivityLog extends MetaDataWriter {
   /** Further free slots, left by a change of al-extents. */
   private spare: number[] = [];
   private readonly byExtent = new Map<number, Slot>();
-  private readonly idleSlots = new IdleSlots();
+  /** The slots without references. */
+  private readonly idleSlots = new AgeList<Slot>();
   private readonly forecast = new ExtentForecast(this, this.target.scheduler);
   private readonly queue: Waiting[] = [];
   private unlogged: Slot[] = [];
@@ -192,19 +194,11 @@ export class ActivityLog extends MetaDataWriter {
   private take(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
     const first = extentOfSector(sector);
     const last = extentOfSector(sector + Math.max(sectors, 1) - 1);
-    if (this.mayOvertake && this.broken === 0 && this.target.isReadyForWrites()) {
-      if (first === last) {
-        const slot = this.byExtent.get(first);
-        if (slot !== undefined && !slot.pending) {
-          if (slot.references++ === 0) this.idleSlots.unlink(slot);
-          this.target.bitmap.writeBegins(sector, sectors);
-          return true;
-        }
-      } else if (this.allActive(first, last)) {
-        this.reference(first, last);
-        this.target.bitmap.writeBegins(sector, sectors);
-        return true;
-      }
+    const mayBegin = this.mayOvertake && this.broken === 0 && this.target.isReadyForWrites();
+    if (mayBegin && this.allActive(first, last)) {
+      this.reference(first, last);
+      this.target.bitmap.writeBegins(sector, sectors);
+      return true;
     }
     this.queue.push({ sector, sectors, first, last, waiter });
     this.schedule();
@@ -392,7 +386,7 @@ export class ActivityLog extends MetaDataWriter {
     const pages = pagesOfExtents(target.bitmap, evicted);
     // A job in flight may hold versions of these pages, so even an empty job is queued behind it.
     if (pages.length === 0 && bitmapWriter.idle) flush();
-    else bitmapWriter.writePages(pages, unlessFailed(onDiskDone, flush));
+    else bitmapWriter.writeDirty(unlessFailed(onDiskDone, flush), pages);
   }
   /** Encodes the next transaction into `block`. Returns its byte offset in the ring. */
   private encodeNext(slots: Uint32Array, updates: readonly AlUpdate[], ring: ActivityLogGeometry): number {

@@ -17,9 +17,8 @@ import { ActivityLog } from './activity-log';
 import { BitmapWriter } from './bitmap-writer';
 import { type Done, forAll, unlessFailed } from './disk-batch';
 import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
-import { loadBitmap } from './load-bitmap';
+import { loadBitmap, recoverBitmap, type Recovery } from './load-bitmap';
 import { type MetaDataTarget } from './meta-data-writer';
-import { recoverBitmap, type Recovery } from './recover-bitmap';
 import { SuperblockWriter } from './superblock-writer';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
@@ -46,6 +45,7 @@ export interface OpenedDisks {
 }
 
 export class BackingDevice implements MetaDataTarget {
+  readonly scheduler = this.owner.scheduler;
   readonly dataDisk = this.opened.dataDisk;
   readonly metaDisk = this.opened.metaDisk;
   /** Both, or one with internal meta-data. */
@@ -62,7 +62,7 @@ export class BackingDevice implements MetaDataTarget {
   /** Changes when the meta-data move (move-meta-data.ts). */
   layout = this.opened.layout;
   readonly activityLog: ActivityLog;
-  readonly bitmapWriter: BitmapWriter;
+  readonly bitmapWriter: BitmapWriter = new BitmapWriter(this);
   readonly superblockWriter: SuperblockWriter;
   /** Queued checks of the disks' sizes (follow-disks.ts); undefined: no check is running. */
   looks: (() => void)[] | undefined;
@@ -95,19 +95,13 @@ export class BackingDevice implements MetaDataTarget {
     private readonly owner: BackingOwner,
     private readonly opened: OpenedDisks,
   ) {
-    this.bitmapWriter = new BitmapWriter(this);
-    this.superblockWriter = new SuperblockWriter(this, () => owner.onDirtyTimer(), {
-      logIsNeeded: () => this.activityLog.referenced > 0,
-      writeBitmap: (done) => this.bitmapWriter.writeDirty(done),
-    });
     const { alExtents } = owner.diskOptions();
     this.activityLog = new ActivityLog(this, this.bitmapWriter, alExtents, opened.firstTransaction);
+    const onDirtyTimer = (): void => owner.onDirtyTimer();
+    this.superblockWriter = new SuperblockWriter(this, onDirtyTimer, this.bitmapWriter, this.activityLog);
   }
 
   // --- MetaDataTarget
-  get scheduler(): BackingOwner['scheduler'] {
-    return this.owner.scheduler;
-  }
   diskFlushes(): boolean {
     const { diskFlushes, diskBarrier } = this.owner.diskOptions();
     return diskFlushes || diskBarrier;

@@ -16,7 +16,7 @@ const MOST_PAGES = 1024;
 
 interface Job {
   /** Without it, every dirty page. */
-  readonly pages?: readonly number[];
+  readonly pages?: readonly number[] | undefined;
   /** Where the bitmap is to be on the meta-data disk, if not in its present place. */
   readonly bitmapByte?: number;
   readonly done: Done | undefined;
@@ -41,22 +41,15 @@ export class BitmapWriter extends MetaDataWriter {
     return this.target.metaDisk.isFlushedSince(this.writtenAt);
   }
 
-  /** Writes all pages that are dirty when the job's turn comes. The bytes are not yet flushed when it is done. */
-  writeDirty(done?: Done): void {
-    this.enqueue({ done });
-  }
-  /** Writes those of the pages that are dirty when the job's turn comes. */
-  writePages(pages: readonly number[], done: Done): void {
-    this.enqueue({ pages, done });
+  /** Writes those of `pages`, or of all, that are dirty when the job's turn comes. The bytes are not yet flushed when it is done. */
+  writeDirty(done?: Done, pages?: readonly number[]): void {
+    this.jobs.push({ pages, done });
+    this.schedule();
   }
   /** Writes the whole bitmap to another place. Call only while the writer is held. Not yet flushed when it is done. */
   writeAllAt(bitmapByte: number, done: Done): void {
     this.target.bitmap.dirty.markEverything();
     this.begin({ bitmapByte, done });
-  }
-  private enqueue(job: Job): void {
-    this.jobs.push(job);
-    this.schedule();
   }
 
   protected work(): void {

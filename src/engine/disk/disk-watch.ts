@@ -12,6 +12,7 @@ import {
   type Scheduler,
   type TimerHandle,
 } from '../ports';
+import { AgeList } from './age-list';
 import { forAll } from './disk-batch';
 
 /** Milliseconds between two checks while requests are in flight: the limits can change at any time. */
@@ -55,8 +56,7 @@ export class DiskWatch {
   /** A write or a flush has failed, so the disk may have dropped cached data that no later flush restores. */
   mayHaveDroppedCache = false;
   private readonly disks = new Set<Disk>();
-  private oldest: Watched | undefined;
-  private newest: Watched | undefined;
+  private requests = new AgeList<Watched>();
   private timer: TimerHandle | undefined;
   private answeredAt = -Infinity;
 
@@ -64,7 +64,8 @@ export class DiskWatch {
 
   /** Milliseconds for which the oldest request has been under way. */
   get longestWait(): number {
-    return this.oldest === undefined ? 0 : this.owner.scheduler.now() - this.oldest.since;
+    const { oldest } = this.requests;
+    return oldest === undefined ? 0 : this.owner.scheduler.now() - oldest.since;
   }
 
   open(disks: Disks, path: string, claim: string, waiter: WatchedOpenWaiter): void {
@@ -97,10 +98,7 @@ export class DiskWatch {
       return undefined;
     }
     const request = new Watched(this, scheduler.now(), waiter, changesData);
-    request.older = this.newest;
-    if (this.newest) this.newest.newer = request;
-    else this.oldest = request;
-    this.newest = request;
+    this.requests.pushNewest(request);
     this.timer ??= scheduler.after(Math.min(LOOK, this.owner.patience().age), this);
     return request;
   }
@@ -110,19 +108,15 @@ export class DiskWatch {
     if (error !== 0) this.lastError = error;
     if (error !== 0 && request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA)
       this.mayHaveDroppedCache = true;
-    const { older, newer } = request;
-    if (older) older.newer = newer;
-    else this.oldest = newer;
-    if (newer) newer.older = older;
-    else this.newest = older;
+    this.requests.unlink(request);
     request.waiter.onDiskDone(error);
   }
 
   onTimer(): void {
     const { scheduler } = this.owner;
     this.timer = undefined;
-    if (this.oldest === undefined) return;
-    const { since } = this.oldest;
+    if (this.requests.oldest === undefined) return;
+    const { since } = this.requests.oldest;
     const { age, silence } = this.owner.patience();
     const [tooOld, tooSilent] = [since + age, Math.max(since, this.answeredAt) + silence];
     const left = Math.min(tooOld, tooSilent) - scheduler.now();
@@ -130,9 +124,9 @@ export class DiskWatch {
     else this.giveUp(tooOld <= tooSilent ? age : silence);
   }
   private giveUp(limit: number): void {
-    const { oldest } = this;
+    const { oldest } = this.requests;
     this.gaveUp = true;
-    this.oldest = this.newest = undefined;
+    this.requests = new AgeList();
     this.owner.onDiskHangs(limit);
     const failAll = (): void => {
       for (let request = oldest; request; request = request.newer)
@@ -148,18 +142,16 @@ export interface WatchedOpenWaiter extends Pick<DiskOpenWaiter, 'onDiskOpenFaile
 
 /** A disk as the engine uses it. It also counts flushes, so that one that would cover nothing new can be left out. */
 export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
+  readonly path = this.port.path;
   /** Flushes that were asked for so far. */
   flushMark = 0;
   private flushedMark = 0;
 
   constructor(
     readonly port: Disk,
-    private readonly watch: DiskWatch,
+    readonly watch: DiskWatch,
   ) {}
 
-  get path(): string {
-    return this.port.path;
-  }
   get blockSize(): number {
     return this.port.blockSize;
   }
@@ -177,9 +169,6 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
   }
   get needsWriteBack(): boolean {
     return this.port.needsWriteBack === true;
-  }
-  get longestWait(): number {
-    return this.watch.longestWait;
   }
   /** What had completed when `flushMark` had that value is on stable storage. */
   isFlushedSince(mark: number): boolean {

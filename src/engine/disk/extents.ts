@@ -21,31 +21,6 @@ export class Slot {
   constructor(public index: number) {}
 }
 
-/** The slots without references, by age. */
-export class IdleSlots {
-  oldest: Slot | undefined;
-  private newest: Slot | undefined;
-  count = 0;
-
-  pushNewest(slot: Slot): void {
-    slot.older = this.newest;
-    slot.newer = undefined;
-    if (this.newest) this.newest.newer = slot;
-    this.newest = slot;
-    this.oldest ??= slot;
-    this.count++;
-  }
-  unlink(slot: Slot): void {
-    if (slot.older) slot.older.newer = slot.newer;
-    else this.oldest = slot.newer;
-    if (slot.newer) slot.newer.older = slot.older;
-    else this.newest = slot.older;
-    slot.older = undefined;
-    slot.newer = undefined;
-    this.count--;
-  }
-}
-
 /** Dirty pages of the bitmap that hold bits of the extents, ascending. */
 export function pagesOfExtents(bitmap: DeviceBitmap, extents: readonly number[]): number[] {
   const pages = new Set<number>();

@@ -19,22 +19,16 @@ import { MetaDataMove } from './move-meta-data';
  */
 export type DisksFollowed = 'unchanged' | 'moved' | 'too-small' | 'log-does-not-fit' | 'failed';
 
-export interface FollowRequest {
-  /** What the device must have room for. */
-  readonly sectors: number;
-  /** Another geometry of the activity log. */
-  readonly geometry?: ActivityLogGeometry | undefined;
-}
-
-/** Asks both disks for their size, and moves the meta-data if they belong elsewhere. Calls run one after the other. */
+/** Asks both disks for their size, and moves the meta-data if they belong elsewhere. `sectors` must fit then. Calls run one after the other. */
 export function followDisks(
   backing: BackingDevice,
-  request: FollowRequest,
+  sectors: number,
+  geometry: ActivityLogGeometry | undefined,
   done: (followed: DisksFollowed) => void,
 ): void {
   const look = (): void =>
     refresh(backing, () =>
-      follow(backing, request, (followed) => {
+      follow(backing, sectors, geometry, (followed) => {
         const waiting = backing.looks?.shift();
         if (waiting === undefined) backing.looks = undefined;
         done(followed);
@@ -60,7 +54,8 @@ function refresh(backing: BackingDevice, done: () => void): void {
 
 function follow(
   backing: BackingDevice,
-  { sectors, geometry }: FollowRequest,
+  sectors: number,
+  geometry: ActivityLogGeometry | undefined,
   done: (followed: DisksFollowed) => void,
 ): void {
   const { superblock, layout, metaIndex, activityLog } = backing;

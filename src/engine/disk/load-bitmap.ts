@@ -1,15 +1,22 @@
-/** Reads a device's bitmap a few pieces at a time, and processes each on arrival, so that a large one does not block other work. */
+/** Gets a device's bitmap at an attach: from the disk, and after a restart of the daemon from what the former one has left. */
+import { AL_BLOCK_BYTES, alBlocks, initializedActivityLog } from '../../metadata/activity-log';
+import { replayActivityLog } from '../../metadata/activity-log-replay';
+import { DeviceFlag } from '../../metadata/superblock-flags';
 import { BITMAP_PAGE_BYTES, type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type ErrnoCode } from '../ports';
-import { type Done } from './disk-batch';
+import { type FormerBitmap } from '../bitmap/shared-bitmap';
+import { Errno, type ErrnoCode } from '../ports';
+import { type BitmapWriter } from './bitmap-writer';
+import { type Done, unlessFailed } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
+import { AL_EXTENT_SECTORS } from './extents';
+import { flushBefore, type MetaDataTarget } from './meta-data-writer';
 
 /** Pages read at once, about: 1 MiB. */
 const PIECE_PAGES = 256;
 /** Reads under way at a time. */
 const WINDOW = 8;
 
-/** `bitmap` has at least one page; its first is at byte `from`. */
+/** Reads in pieces, so that a large bitmap does not block other work. It has at least one page; its first is at byte `from`. */
 export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap, done: Done): void {
   const step = Math.floor(PIECE_PAGES / bitmap.slots) * bitmap.slots;
   let nextPage = 0;
@@ -34,4 +41,46 @@ export function loadBitmap(disk: WatchedDisk, from: number, bitmap: DeviceBitmap
     });
   };
   for (let i = 0; i < WINDOW && nextPage < bitmap.pages; i++) read(new Uint8Array(nextBytes()));
+}
+
+export interface Recovery {
+  /** The crashed daemon's shared bitmap. Without it, all extents of the activity log count as out of sync. */
+  readonly former: FormerBitmap | undefined;
+}
+interface Recovered extends MetaDataTarget {
+  readonly bitmapWriter: BitmapWriter;
+  hasFormerBits: boolean;
+  setInAllSlots(sector: number, sectors: number): void;
+}
+
+/**
+ * What `drbdmeta apply-al` does before an ordinary attach, here to the loaded bitmap. The order on disk is the same: data and bitmap are on
+ * stable storage before the activity log is emptied.
+ */
+export function recoverBitmap(backing: Recovered, { former }: Recovery, done: Done): void {
+  const then = (step: () => void): Done => unlessFailed(done, step);
+  const { superblock, metaDisk, layout } = backing;
+  const emptyLog = (): void =>
+    metaDisk.write(layout.alByte, initializedActivityLog(superblock), backing.mdFlushes(), {
+      onDiskDone: done,
+    });
+  const flush = (): void => flushBefore(backing, then(emptyLog));
+  const store = (): void => backing.bitmapWriter.writeDirty(then(flush));
+  backing.hasFormerBits = former?.addTo(backing.bitmap) === true;
+  if (backing.hasFormerBits || (superblock.flags & DeviceFlag.PRIMARY_IND) === 0) store();
+  else applyActivityLog(backing, then(store));
+}
+
+function applyActivityLog(backing: Recovered, done: Done): void {
+  const { superblock, metaDisk, layout, bitmap } = backing;
+  const ring = new Uint8Array(alBlocks(superblock) * AL_BLOCK_BYTES);
+  const onDiskDone = unlessFailed(done, () => {
+    const { outcome, hotExtents } = replayActivityLog(ring, superblock);
+    if (outcome === 'unusable' || outcome === 'no-update') return done(Errno.EIO);
+    for (const extent of hotExtents)
+      if (extent * AL_EXTENT_SECTORS < bitmap.sectors)
+        backing.setInAllSlots(extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
+    done(0);
+  });
+  metaDisk.read(layout.alByte, ring, { onDiskDone });
 }

@@ -4,7 +4,7 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type Scheduler, type Task } from '../ports';
 import { SingleTask } from '../single-task';
-import { DiskBatch, type Done } from './disk-batch';
+import { type Done, forAll } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 
 export abstract class MetaDataWriter implements Task {
@@ -65,6 +65,7 @@ export interface MetaDataTarget {
   readonly dataDisk: WatchedDisk;
   /** The same object as `dataDisk` with internal meta-data. */
   readonly metaDisk: WatchedDisk;
+  readonly disks: readonly WatchedDisk[];
   readonly superblock: Superblock09;
   readonly bitmap: DeviceBitmap;
   /** Changes only while all writers are held (move-meta-data.ts). */
@@ -91,10 +92,8 @@ export interface MetaDataTarget {
  * md-flushes says nothing about the cache of that disk.
  */
 export function flushBefore(target: MetaDataTarget, done: Done): void {
-  const isExternal = target.metaDisk !== target.dataDisk;
-  if (!target.mdFlushes() && !(isExternal && target.diskFlushes())) return done(0);
-  const batch = new DiskBatch(done);
-  target.dataDisk.flush(batch.add());
-  if (isExternal && target.mdFlushes()) target.metaDisk.flush(batch.add());
-  batch.started();
+  const { dataDisk, metaDisk } = target;
+  if (target.mdFlushes()) forAll(target.disks, (disk, waiter) => disk.flush(waiter), done);
+  else if (metaDisk !== dataDisk && target.diskFlushes()) dataDisk.flush({ onDiskDone: done });
+  else done(0);
 }

@@ -17,12 +17,8 @@ import { flushBefore } from './meta-data-writer';
 import { distrustful } from './superblock-writer';
 
 type Step = (next: Done) => void;
-interface Area {
-  readonly start: number;
-  readonly end: number;
-}
 
-const areaOf = ({ superblockByte, alByte, alBytes, bitmapByte, bitmapAreaBytes }: Layout): Area => ({
+const areaOf = ({ superblockByte, alByte, alBytes, bitmapByte, bitmapAreaBytes }: Layout) => ({
   start: Math.min(superblockByte, alByte, bitmapByte),
   end: Math.max(superblockByte + SUPERBLOCK_BYTES, alByte + alBytes, bitmapByte + bitmapAreaBytes),
 });
@@ -122,7 +118,8 @@ export class MetaDataMove {
   /** The sector with the magic is written last, so a torn superblock is not recognised as one. */
   private writeMagicLast(bytes: Uint8Array, next: Done): void {
     const headless = bytes.slice().fill(0, 0, SECTOR);
-    this.writeBlock(headless, (error) => (error === 0 ? this.writeBlock(bytes, next) : next(error)));
+    const write = (): void => this.writeBlock(bytes, next);
+    this.writeBlock(headless, unlessFailed(next, write));
   }
   private writeBlock(bytes: Uint8Array, next: Done): void {
     const { backing } = this;

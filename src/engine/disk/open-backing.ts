@@ -46,7 +46,7 @@ export interface AttachRequest {
 export interface AttachFailure {
   /** ErrorCode. */
   readonly code: number;
-  readonly info?: string;
+  readonly info?: string | undefined;
 }
 export interface AttachWaiter {
   onBackingOpened(backing: BackingDevice): void;
@@ -123,7 +123,10 @@ function check(
   const ring = alBlocks(superblock);
   const firstTransaction = (Math.ceil(request.firstTransaction / ring) * ring) >>> 0;
   const backing = new BackingDevice(owner, { ...found, metaIndex, layout, firstTransaction });
-  rememberBitmaps(superblock, request.nodeId);
+  superblock.nodeId = request.nodeId;
+  // HAVE_BITMAP exists in memory only.
+  for (const peer of superblock.peers)
+    if (peer.bitmapIndex !== -1) peer.flags = (peer.flags | PeerFlag.HAVE_BITMAP) >>> 0;
   return sizeDefect(backing, request) ?? backing;
 }
 
@@ -141,8 +144,7 @@ const openCodes: { readonly data: OpenCodes; readonly meta: OpenCodes } = {
   },
 };
 
-const invalid = (info?: string): AttachFailure =>
-  info === undefined ? { code: ErrorCode.MetaInvalid } : { code: ErrorCode.MetaInvalid, info };
+const invalid = (info?: string): AttachFailure => ({ code: ErrorCode.MetaInvalid, info });
 const unclean: AttachFailure = {
   code: ErrorCode.MetaUnclean,
   info: 'Found unclean meta data. Did you "drbdadm apply-al"?\n',
@@ -183,11 +185,7 @@ function geometryDefect(
   if (blocks < 8 || blocks > 4194304 || sb.bmOffset % 8 !== 0) return invalid();
   const area = bitmapBytes(sb.effectiveSize, sb.bmBytesPerBit, sb.bmMaxPeers) / 512;
   if (index === INDEX_INTERNAL) {
-    const fits =
-      sb.bmOffset <= sb.alOffset &&
-      sb.alOffset === -al &&
-      sb.alOffset - sb.bmOffset >= area &&
-      sb.bmOffset < 0;
+    const fits = sb.alOffset === -al && sb.alOffset - sb.bmOffset >= area;
     return fits && at + sb.bmOffset * 512 >= 0 ? undefined : invalid();
   }
   if (sb.alOffset !== 8 || sb.bmOffset < 8 + al || sb.mdSizeSect - sb.bmOffset < area) return invalid();
@@ -205,11 +203,4 @@ function sizeDefect({ maxSectors: max }: BackingDevice, request: AttachRequest):
   if (max < diskSize) return { code, info: `max capacity ${max} smaller than disk size ${diskSize}` };
   if (max >= currentSize) return undefined;
   return { code, info: `Current (diskless) capacity ${currentSize}, cannot attach smaller (${max}) disk` };
-}
-
-/** HAVE_BITMAP exists in memory only. */
-function rememberBitmaps(sb: Superblock09, nodeId: number): void {
-  sb.nodeId = nodeId;
-  for (const peer of sb.peers)
-    if (peer.bitmapIndex !== -1) peer.flags = (peer.flags | PeerFlag.HAVE_BITMAP) >>> 0;
 }

@@ -8,21 +8,12 @@ import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { Errno, type ErrnoCode, type TimerHandle, type TimerWaiter } from '../ports';
+import { type ActivityLog } from './activity-log';
+import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore, type MetaDataTarget, MetaDataWriter } from './meta-data-writer';
 
 const DIRTY_MILLISECONDS = 5000;
-
-/**
- * The flag PRIMARY_IND makes apply-al look at the activity log after a crash. It may be cleared only when everything
- * that the log stands for is in the bitmap on disk.
- */
-export interface PrimaryFlagGuard {
-  /** Writes are in flight that only the log knows of: the flag has to stay for now. */
-  logIsNeeded(): boolean;
-  /** Brings the bitmap to disk (not yet flushed). */
-  writeBitmap(done: Done): void;
-}
 
 /** The superblock to store while bitmap and activity log cannot be trusted: everything is out of sync, and the log is to be ignored. */
 export function distrustful(superblock: Superblock09): Superblock09 {
@@ -51,7 +42,8 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   constructor(
     target: MetaDataTarget,
     private readonly onTimerExpired: () => void,
-    private readonly guard: PrimaryFlagGuard,
+    private readonly bitmapWriter: BitmapWriter,
+    private readonly activityLog: ActivityLog,
   ) {
     super(target);
   }
@@ -121,14 +113,15 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.dirty = false;
     this.stop();
     this.beginWrite();
+    // PRIMARY_IND makes apply-al read the log. It is cleared only when no write is in flight and the bitmap on disk has all bits.
     const clearsPrimaryFlag =
       (this.durable.flags & ~this.target.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
-      !this.guard.logIsNeeded();
+      this.activityLog.referenced === 0;
     const awaitedBitmap = this.waitsForBitmap;
     const isBitmapFirst = clearsPrimaryFlag || awaitedBitmap;
     this.waitsForBitmap = false;
     if (!isBitmapFirst) return this.write(waiters);
-    this.guard.writeBitmap((error) => {
+    this.bitmapWriter.writeDirty((error) => {
       if (error === 0) return this.write(waiters);
       this.waitsForBitmap ||= awaitedBitmap;
       this.finish(waiters, error);
@@ -138,7 +131,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private write(waiters: readonly Done[]): void {
     const { superblock, layout, metaDisk } = this.target;
     let { flags } = superblock;
-    if (this.durable.flags & DeviceFlag.PRIMARY_IND && this.guard.logIsNeeded()) {
+    if (this.durable.flags & DeviceFlag.PRIMARY_IND && this.activityLog.referenced > 0) {
       flags |= DeviceFlag.PRIMARY_IND;
       if (flags !== superblock.flags) this.markDirty();
     }

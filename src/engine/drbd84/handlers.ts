@@ -3,8 +3,8 @@ import { ConnectionState, DiskState, ReplicationState } from '../../control/cont
 import { PROTOCOL_84_MAX } from '../../wire/features';
 import { type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
+import { plainName } from '../connection/agree';
 import { receiveSyncParameters } from '../connection/handlers';
-import { plainName } from '../connection/plain-name';
 import { type BlockFields } from '../data/block-packets';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';

@@ -13,7 +13,7 @@ import { wakeStateWaiters } from '../model/waiters';
 import { NO_NODES } from '../node-mask';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { notePeerUuids } from '../state/peer-reports';
-import { changeState, refreshDerivedState } from '../state/transaction';
+import { refreshDerivedState, setState } from '../state/transaction';
 import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { noteSkippedSync } from './announce';
@@ -34,9 +34,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
   notePeerUuids(peerDevice, uuids);
   if (hasFinishedUnnoticed(peerDevice, packet.bitmap)) {
     setExposedUuid(device, packet.current, true);
-    changeState(resource, { tag: 'receive-uuids', hard: true }, () => {
-      peerDevice.next.pdsk = DiskState.UpToDate;
-    });
+    setState(peerDevice, { pdsk: DiskState.UpToDate }, { tag: 'receive-uuids', hard: true });
   } else if (device.now.disk >= DiskState.Inconsistent && skipsInitialSync(peerDevice, uuids)) {
     acceptInitialUuid(peerDevice, uuids);
     noteSkippedSync(peerDevice);

@@ -40,8 +40,7 @@ const MAX_ATTEMPTS = 4;
 export function setRole(resource: Resource, role: OwnRole, options: RoleOptions, done: ChangeDone): void {
   if (role === Role.Primary) {
     const promotion = new RoleChange(resource, role, options, done);
-    checkPeers(resource, () => promotion.whenSettled());
-    return;
+    return checkPeers(resource, () => promotion.whenSettled());
   }
   resource.demotions++;
   const demotion = new RoleChange(resource, role, options, (code, infoTexts) => {
@@ -58,6 +57,7 @@ export function noteWhyPrimary(resource: Resource, reason: 'command' | 'openers'
 }
 
 class RoleChange {
+  private readonly promotes = this.role === Role.Primary;
   private tries = 0;
   private readonly remedies = new Set<Remedy>();
 
@@ -79,8 +79,7 @@ class RoleChange {
 
   attempt(): void {
     this.tries++;
-    const { resource, role, options, remedies } = this;
-    const promotes = role === Role.Primary;
+    const { resource, role, options, remedies, promotes } = this;
     const change: ClusterChange = {
       kind: 'change',
       options: { tag: options.tag, verbose: this.tries >= 3, fsIgnOpeners: remedies.has('ignore-openers') },
@@ -97,7 +96,7 @@ class RoleChange {
   private edit(outcome: ClusterOutcome | undefined): void {
     const { resource, remedies } = this;
     resource.next.role = this.role;
-    if (this.role !== Role.Primary) return;
+    if (!this.promotes) return;
     for (const device of resource.devices) {
       if (remedies.has('trust-own-disk')) forceUpToDate(device);
       for (const peerDevice of device.peerDevices) {
@@ -121,9 +120,8 @@ class RoleChange {
   }
 
   private remedyFor(code: number): Remedy | undefined {
-    const promotes = this.role === Role.Primary;
-    if (code === StateCode.PrimaryNop && promotes && !this.remedies.has('fence')) return 'fence';
-    if (code === StateCode.TwoPrimaries && promotes) return 'wait-for-primary';
+    if (code === StateCode.PrimaryNop && this.promotes && !this.remedies.has('fence')) return 'fence';
+    if (code === StateCode.TwoPrimaries && this.promotes) return 'wait-for-primary';
     if (!this.options.force || this.tries >= MAX_ATTEMPTS) return undefined;
     if (code === StateCode.NoUpToDateDisk) return 'trust-own-disk';
     if (code === StateCode.DeviceInUse) return 'ignore-openers';
@@ -142,10 +140,9 @@ class RoleChange {
   }
 
   private succeeded(code: number, infoTexts: readonly string[]): void {
-    const { resource, remedies } = this;
+    const { resource, remedies, promotes } = this;
     const isForced = remedies.has('trust-own-disk');
     const finish = (): void => afterDeferred(resource, () => this.done(code, infoTexts));
-    const promotes = this.role === Role.Primary;
     if (promotes && isForced) logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
     if (promotes && remedies.has('outdate-peers'))
       logLine(resource, 'warning', 'Forced to consider peers as Outdated!');

@@ -1,10 +1,12 @@
-/** Pings on the control stream (engine.md 6.3, wire-protocol.md 4.4). */
+/** Detects a dead peer: by pings on the control stream, and by streams that accept no more data (engine.md 6.3, wire-protocol.md 4.4). */
 import { ConnectionState, ReplicationState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { logLine } from '../model/object-log';
 import { type Connection, type Resource } from '../model/objects';
 import { reconnect } from '../model/packet-handler';
+import { type StreamLevel } from '../model/peer-link';
 import { wakeStateWaiters } from '../model/waiters';
+import { setState } from '../state/transaction';
 
 /** Milliseconds. */
 const pingInterval = (connection: Connection): number => connection.options.pingInt * 1000;
@@ -74,10 +76,8 @@ function transmit(connection: Connection): void {
 function arm(connection: Connection): void {
   const { link } = connection;
   const wait = Math.max(0, link.controlDeadline - connection.resource.time);
-  link.setTimer(
-    'ping',
-    connection.resource.after(wait, () => onDeadline(connection)),
-  );
+  const timer = connection.resource.after(wait, () => onDeadline(connection));
+  link.setTimer('ping', timer);
 }
 function onDeadline(connection: Connection): void {
   const { link } = connection;
@@ -104,3 +104,29 @@ export function checkPeers(resource: Resource, done: () => void): void {
 /** An Ahead peer is not pinged: its answer would come over a congested link, and matters only under quorum. */
 const isCongested = ({ resource, peerDevices }: Connection): boolean =>
   !resource.usesQuorum && peerDevices.some(({ now }) => now.repl === ReplicationState.Ahead);
+
+/** Checks every `timeout` whether the network has taken any of the bytes that were queued at the previous check. */
+export function watchSending(connection: Connection): void {
+  const { link, resource } = connection;
+  let { koCount } = connection.options;
+  let { dataLevel, controlLevel } = link;
+  const look = (): void => {
+    if (link.phase !== 'running') return;
+    if (isStuck(controlLevel, link.controlLevel)) return void reconnect(connection);
+    const isDataStuck = isStuck(dataLevel, link.dataLevel);
+    ({ dataLevel, controlLevel } = link);
+    if (!isDataStuck) ({ koCount } = connection.options);
+    else if (connection.options.koCount !== 0 && connection.now.cstate >= ConnectionState.Connected) {
+      if (--koCount <= 0)
+        return void setState(connection, { cstate: ConnectionState.Timeout }, { hard: true, tag: 'timeout' });
+      logLine(connection, 'error', `[drbd_s_${resource.name}/0] sending time expired, ko = ${koCount}`);
+      requestPing(connection, () => undefined);
+    }
+    wait();
+  };
+  const wait = (): void => link.setTimer('stall', resource.after(connection.options.timeout * 100, look));
+  wait();
+}
+
+const isStuck = (before: StreamLevel, now: StreamLevel): boolean =>
+  before.queued > 0 && now.queued > 0 && before.accepted - before.queued === now.accepted - now.queued;

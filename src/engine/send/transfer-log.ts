@@ -127,7 +127,6 @@ export function forgetSentTo({ resource: { io }, peerNodeId }: Connection, areRe
     request.noteDisconnected(bitOf(peerNodeId), areRetained);
 }
 
-/** Sends the pending peer ack. */
 export function flushPeerAck(resource: Resource): void {
   const { io } = resource;
   io.ackTimer?.cancel();

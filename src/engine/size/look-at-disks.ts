@@ -13,7 +13,7 @@ export function followDeviceDisks(
 ): void {
   const { backing, resource, size: sectors } = device;
   if (backing === undefined) return resource.soon(() => done('unchanged'));
-  followDisks(backing, { sectors, geometry }, (followed) => {
+  followDisks(backing, sectors, geometry, (followed) => {
     if (followed === 'moved' && backing.metaDisk === backing.dataDisk)
       resource.host.settings.onMetaDataMoved?.(device.minor, backing.dataDisk);
     done(followed);

@@ -18,8 +18,7 @@ export function persistSize(device: Device): void {
     backing.sizeToPersist = undefined;
     if (error !== 0 || device.backing !== backing) return;
     backing.superblock.effectiveSize = size;
-    backing.markDirty();
-    backing.syncSuperblock();
+    backing.writeSuperblock();
   });
 }
 

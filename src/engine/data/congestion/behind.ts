@@ -1,6 +1,7 @@
 /** The other side of pull-ahead: from Behind to SyncTarget (engine.md 10.9). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { syncMetadata } from '../../model/meta-data';
+import { type BackingDevice } from '../../disk/backing-device';
 import { type PeerDevice } from '../../model/objects';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { afterDeferred, changeState, setState } from '../../state/transaction';
@@ -22,19 +23,18 @@ export function catchUpFromBehind(
   const { device, resource, connection } = peerDevice;
   const { repl } = peerDevice.now;
   const { life } = connection.io;
-  const step = (next: () => void) => (): void => {
+  const step = (next: (backing: BackingDevice) => void) => (): void => {
     if (life !== connection.io.life) return;
-    if (peerDevice.now.repl === repl && device.backing !== undefined) next();
+    if (peerDevice.now.repl === repl && device.backing !== undefined) next(device.backing);
     else done();
   };
   const awaitOldWrites = step(() => {
     if (connection.io.activeDiskIo > 0) resource.after(BUSY_MILLISECONDS, awaitOldWrites);
     else runBeforeResyncHelper(peerDevice, 'target', storeBitmap, done);
   });
-  const storeBitmap = step(() => {
-    if (device.backing === undefined) return;
-    setAllBitsForOthers(peerDevice, device.backing.bitmap);
-    device.backing.writeAll(becomeTarget);
+  const storeBitmap = step((backing) => {
+    setAllBitsForOthers(peerDevice, backing.bitmap);
+    backing.writeAll(becomeTarget);
   });
   const becomeTarget = step(() => {
     adoptUuid();

@@ -6,7 +6,7 @@ import { DeviceFlag } from '../../../metadata/superblock-flags';
 import { type BackingDevice, type BackingOwner } from '../../disk/backing-device';
 import { type Done, unlessFailed } from '../../disk/disk-batch';
 import { type AttachWaiter, openBacking } from '../../disk/open-backing';
-import { type Recovery } from '../../disk/recover-bitmap';
+import { type Recovery } from '../../disk/load-bitmap';
 import { noteDiskClosed } from '../../model/device-disk';
 import { cancelLazyWrite } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';

@@ -102,7 +102,7 @@ class PartialWrites {
     // A read that began before the block was listed must not get the zeros.
     const onTimer = (): void => {
       const { scheduler, dataDisk } = backing;
-      if (dataDisk.longestWait >= scheduler.now() - listedAt) scheduler.after(1, { onTimer });
+      if (dataDisk.watch.longestWait >= scheduler.now() - listedAt) scheduler.after(1, { onTimer });
       else
         dataDisk.write(sector * 512, bytes, true, backing.healing(part.sector, part.sectors, { onDiskDone }));
     };

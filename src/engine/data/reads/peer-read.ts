@@ -52,6 +52,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   serial = 0;
   readonly sector = this.block.sector;
   readonly sectors = this.block.sectors;
+  readonly awaitedDagtag = this.block.dagtag;
+  private readonly isForHole = this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
   private data: Uint8Array = NO_DATA;
   private backing: BackingDevice | undefined;
   private readonly life = this.peerDevice.connection.io.life;
@@ -80,9 +82,6 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (dagtag === 0 || dagtagNodeId === resource.nodeId || dagtagNodeId === peerNodeId) return undefined;
     const primary = resource.connectionTo(dagtagNodeId);
     return primary !== undefined && isConnected(primary) && primary.lastDagtag < dagtag ? primary : undefined;
-  }
-  get awaitedDagtag(): number {
-    return this.block.dagtag;
   }
   /** The dagtag has been reached, or nobody will ever reach it. */
   begin(): void {
@@ -139,9 +138,6 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     this.data = pooledMemory(this.sectors * 512);
     device.io.countRead(this.sectors);
     backing.readData(this.sector, this.data, this);
-  }
-  private get isForHole(): boolean {
-    return this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
   }
   private lookForHole(backing: BackingDevice): void {
     const end = (this.sector + this.sectors) * 512;
