@@ -27,7 +27,9 @@ function desiredTarget(node: OpenDeviceChange): OpenPeerDeviceChange | undefined
   let fewest = Infinity;
   for (const peer of node.peers) {
     if (!isCandidate(peer)) continue;
-    if (peer.old.repl === ReplicationState.SyncTarget) current = peer;
+    // In a full sync only the peer that has agreed to it knows that it is a source, and reports which other nodes are in sync.
+    if (peer.old.repl === ReplicationState.SyncTarget || peer.old.repl === ReplicationState.StartingSyncT)
+      current = peer;
     const count = bits(peer);
     if (count <= fewest) {
       fewest = count;

@@ -472,6 +472,8 @@ test.each([
     'four-disks-client',
     'isolate e d,; cut e d, until packet 10; detach b; heal e d; heal d a; heal d b; lag d a 20,; lag d b 20,; attach b, until completion 1; wait, 1 ms; power-off d,; power-off e',
   ],
+  ['three-disks', 'manager b; invalidate-remote c a'],
+  ['three-disks-client', 'invalidate-remote c b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
