@@ -1,7 +1,11 @@
 /** A split brain under quorum: writes have completed on one side only, and that side alone can have quorum with an UpToDate disk. */
-import { DiskState } from '../../control/contract/states';
+import { isExclusive } from '../../control/contract/quorum';
+import { DiskState, Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { authoritativeNodes } from '../facts/derived';
 import { wantsBitmap } from '../model/objects';
+import { committedDevice, committedState } from '../model/state-change';
+import { type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
 import { type Side } from './split-brain';
 
@@ -9,10 +13,15 @@ import { type Side } from './split-brain';
 export const waitsForQuorum = ({ peerDevice, peer, attach }: View): boolean =>
   peerDevice.resource.usesQuorum && !attach && (peer.flags & OWN_UUID_FLAGS) !== 0n;
 
-const weServe = ({ peerDevice, ownDiskAsSeen }: View): boolean =>
-  peerDevice.device.now.haveQuorum && ownDiskAsSeen === DiskState.UpToDate;
-const peerServes = ({ peerDevice, peerDisk }: View): boolean =>
-  peerDevice.session.peerQuorate && peerDisk === DiskState.UpToDate;
+/** With a quorum below the majority both sides may have written, and an Outdated disk proves nothing. A kernel module looks at no disk. */
+function serves({ peerDevice: { resource, device }, peer }: View, quorum: boolean, disk: DiskState): boolean {
+  const disks = device.peerDevices.filter(wantsBitmap).length + 1;
+  const needsDisk = isExclusive(resource.options.quorum, disks) && (peer.flags & OWN_UUID_FLAGS) !== 0n;
+  return quorum && (disk === DiskState.UpToDate || !needsDisk);
+}
+const weServe = (view: View): boolean =>
+  serves(view, view.peerDevice.device.now.haveQuorum, view.ownDiskAsSeen);
+const peerServes = (view: View): boolean => serves(view, view.peerDevice.session.peerQuorate, view.peerDisk);
 
 export function sideByQuorum(view: View): Side {
   if (!view.peerDevice.resource.usesQuorum || view.attach || weServe(view) === peerServes(view))
@@ -20,12 +29,21 @@ export function sideByQuorum(view: View): Side {
   return weServe(view) ? 'source' : 'target';
 }
 
-/** A Primary beside the sync target would outdate the source. */
+/** A side has lost, by quorum or by `--discard-my-data`, and none that has has a Primary of its own, which would outdate the source. */
 export function hasStableLoser(view: View): boolean {
-  const side = sideByQuorum(view);
-  return (
-    side !== 'undecided' && ((side === 'source' ? view.peer : view.self).flags & UUID_FLAG.STABLE) !== 0n
+  const { self, peer } = view;
+  const outvoted = { source: peer, target: self, undecided: undefined }[sideByQuorum(view)];
+  const losers = [self, peer].filter(
+    (node) => node === outvoted || (node.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n,
   );
+  const isStable = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.STABLE) !== 0n;
+  return losers.length > 0 && (losers.every(isStable) || sharesPrimary(view));
+}
+
+/** Both are connected to the same Primary. It has accepted a disk that has diverged, since it had no disk to compare with. */
+export function sharesPrimary({ peerDevice: { device, resource, uuids }, self, peer }: View): boolean {
+  const primaries = authoritativeNodes(committedState(resource), committedDevice(device), 'old');
+  return ((self.flags | peer.flags) & UUID_FLAG.STABLE) === 0n && uuids?.nodeMask === primaries;
 }
 
 /** Neither side serves, and a third disk can give quorum to one. */
@@ -34,3 +52,12 @@ export const isDecidedLater = (view: View): boolean =>
   !weServe(view) &&
   !peerServes(view) &&
   view.peerDevice.device.peerDevices.filter(wantsBitmap).length > 1;
+
+/** A working Primary attaches its disk, and has accepted an Outdated one meanwhile. If that has diverged, the other disks resync it. */
+export function attachesBesideLoser(view: View): boolean {
+  const { resource, device, session } = view.peerDevice;
+  if (!view.attach || !resource.usesQuorum || (view.peer.flags & OWN_UUID_FLAGS) === 0n) return false;
+  if (view.peerRole === Role.Primary) return session.peerQuorate && view.ownDiskAsSeen === DiskState.Outdated;
+  const hasSource = device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
+  return resource.isPrimary && device.now.haveQuorum && hasSource && view.peerDisk === DiskState.Outdated;
+}

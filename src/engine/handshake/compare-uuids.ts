@@ -109,8 +109,17 @@ function compareDifferent(comparison: Comparison): Decision {
     return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   if (isStillBlank(self, peer)) return decide('just-created-self', target('set-bitmap'));
   if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));
-  const common = upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history)));
+  const common =
+    upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history))) ||
+    hasLeftAt(self, peer) ||
+    hasLeftAt(peer, self);
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
+}
+/** The other node has had this node's bitmap UUID for it, so their data are related. A kernel module compares only the history UUIDs. */
+function hasLeftAt(node: ComparedNode, other: ComparedNode): boolean {
+  const uuid = node.bitmap[other.nodeId] ?? 0n;
+  const isReal = readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, UUID_JUST_CREATED);
+  return isReal && inHistory(uuid, other.history) && [node, other].every((one) => has(one, OWN_UUID_FLAGS));
 }
 /** The node's initial sync has not ended, and only that sync's source knows its UUID. A kernel module calls that unrelated data. */
 const isStillBlank = (node: ComparedNode, other: ComparedNode): boolean =>

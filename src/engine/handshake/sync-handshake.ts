@@ -17,6 +17,7 @@ import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { takeBackOnDisk } from '../uuid/unused-uuids';
 import { afterUnheardEnd, avoidFullSync } from './avoid-full-sync';
 import { prepareBitmap } from './bitmap-effects';
+import { sharesPrimary, sideByQuorum } from './by-quorum';
 import { type ComparedNode, compareUuids } from './compare-uuids';
 import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
@@ -108,7 +109,10 @@ function decideConnected(view: View, byDisks: boolean): Strategy {
 export function strategyWhileConnected(peerDevice: PeerDevice): Strategy | undefined {
   const { connection, now } = peerDevice;
   const view = makeView(peerDevice, now.pdsk, connection.now.peerRole, true);
-  return view && decideConnected(view, true);
+  const strategy = view && decideConnected(view, true);
+  // A resync from an unstable source has resolved a split brain, but has left us Inconsistent and with our own current UUID.
+  const gaveUp = strategy?.kind === 'split-brain-auto-recover' && view?.ownDisk === DiskState.Inconsistent;
+  return gaveUp ? target('use-bitmap') : strategy;
 }
 
 /** The former sync target is Primary by now, and would refuse to become one again. The remaining bits are resynced from it once connected. */
@@ -150,10 +154,8 @@ function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision
  * A sync target reports its source's current UUID, but gets the source's history only at the end: until then an older UUID looks unrelated.
  * A Secondary may also lack a UUID that its Primary knows; the Primary resolves that by a resync or by quorum.
  */
-function divergesByMissedUuids(
-  { self, peer, peerDevice, attach }: View,
-  { rule, strategy }: Decision,
-): boolean {
+function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolean {
+  const { self, peer, peerDevice, attach } = view;
   const isSaid = (flag: bigint): boolean => ((self.flags | peer.flags) & flag) !== 0n;
   // A kernel module would not try again.
   if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
@@ -166,6 +168,8 @@ function divergesByMissedUuids(
   const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
   if (attach || rule !== 'history-both') return false;
   if (bothSay(UUID_FLAG.STABLE)) return bothSay(UUID_FLAG.INCONSISTENT);
+  // Their Primary has not resolved it.
+  if (isSplitBrain(strategy) && sharesPrimary(view) && sideByQuorum(view) !== 'undecided') return false;
   return isSaid(UUID_FLAG.INCONSISTENT) || (usesQuorum && isSplitBrain(strategy));
 }
 

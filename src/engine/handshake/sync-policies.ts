@@ -10,7 +10,13 @@ import { yieldToNewerData } from '../state/force-secondary';
 import { setState } from '../state/transaction';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { avoidFullSync } from './avoid-full-sync';
-import { hasStableLoser, isDecidedLater, sideByQuorum, waitsForQuorum } from './by-quorum';
+import {
+  attachesBesideLoser,
+  hasStableLoser,
+  isDecidedLater,
+  sideByQuorum,
+  waitsForQuorum,
+} from './by-quorum';
 import { type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
@@ -38,7 +44,8 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   let strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
   if (view.attach && strategy.kind === 'split-brain-auto-recover')
     strategy = replaceInconsistent(view) ?? strategy;
-  if (strategy.kind === 'split-brain-auto-recover') strategy = whileUnstable(view) ?? strategy;
+  if (strategy.kind === 'split-brain-auto-recover' || (isSplitBrain(strategy) && attachesBesideLoser(view)))
+    strategy = whileUnstable(view) ?? strategy;
   if (isSplitBrain(strategy)) strategy = solveSplitBrain(view, strategy);
   if (!view.attach) strategy = discardMyData(view, strategy);
   strategy = refuseTargetAsPrimary(view, strategy, decision.rule);
