@@ -381,8 +381,6 @@ export interface ResyncDecision {
   readonly peerInSyncWith: NodeMask;
   /** The target's disk state, if the target finished before our before-resync-source handler returned. */
   endedAs: DiskState | undefined;
-  /** A Primary has connected since. It may have written to our source alone, which learns of that only by a later peer ack. */
-  hasPrimaryJoined: boolean;
 }
 
 export class PeerDevice {

@@ -58,7 +58,6 @@ export function noteResyncDecided(peerDevice: PeerDevice, pdsk: DiskState): void
     wasBlank: pdsk === DiskState.Inconsistent && uuids?.historyUuids.every((uuid) => uuid === 0n) !== false,
     peerInSyncWith: hasOurUuid ? nodesWhere(uuids.bitmapUuids, (uuid) => uuid === 0n) : NO_NODES,
     endedAs: undefined,
-    hasPrimaryJoined: false,
   };
 }
 

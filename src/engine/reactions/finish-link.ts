@@ -1,6 +1,10 @@
 /** Finish actions of connections and their requests (engine.md 2.6 step 10). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { setUnackedBitsForSource, setUnackedBitsForTarget } from '../data/writes/receive-writes';
+import {
+  announceUnackedWrites,
+  setUnackedBitsForSource,
+  setUnackedBitsForTarget,
+} from '../data/writes/receive-writes';
 import { isDisconnectReason, isFailure } from '../facts/derived';
 import { noteLostPrimary } from '../handshake/lost-primary';
 import { type Connection, type Resource } from '../model/objects';
@@ -38,6 +42,8 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     if (onPeerAway && to === ConnectionState.TearDown) resource.soon(() => onPeerAway(connection));
   }
   if (from !== to && to === ConnectionState.Connected) connection.lastReconnectTime = resource.time;
+  if (link.old.peerRole === Role.Primary && link.new.peerRole === Role.Secondary)
+    announceUnackedWrites(connection);
   for (const { peerDevice, old, new: now } of peersOf(change, link)) {
     if (now.repl === old.repl) continue;
     if (now.repl === ReplicationState.WFBitMapS) setUnackedBitsForTarget(peerDevice);

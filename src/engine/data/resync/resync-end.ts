@@ -25,12 +25,13 @@ import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { whenAll } from '../../when-all';
 import { handleFlushError } from '../disk/disk-errors';
+import { awaitsFlush } from '../writes/flush-requests';
 import { isInFullSync } from './smaller-resync';
 import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './source-stability';
 
 /**
  * All blocks are requested: makes the written data durable, checks that the source is still there, then finishes. Calls `again` instead if
- * blocks were set out of sync meanwhile.
+ * blocks were set out of sync meanwhile, or a Primary was asked for its earlier writes.
  */
 export function passEnded(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
@@ -73,7 +74,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
   const { device } = peerDevice;
   if (peerDevice.io.resync !== run || peerDevice.now.repl !== ReplicationState.SyncTarget)
     return void run.enter('asking');
-  if (outOfSyncBits(peerDevice) > 0 && run.failed === 0) {
+  if ((outOfSyncBits(peerDevice) > 0 || awaitsFlush(device.resource)) && run.failed === 0) {
     run.enter('asking');
     run.scanFrom(0);
     return again();

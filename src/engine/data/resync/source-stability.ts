@@ -1,13 +1,6 @@
 /** Tracks whether a sync target's data come from a stable source, alone or among several sources (engine.md 5.11). */
-import { Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import {
-  gainsPrimary,
-  isOrBecomesSyncTarget,
-  isSyncTarget,
-  losesPrimary,
-  peerSays,
-} from '../../facts/derived';
+import { isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
 import { hasStableSource } from '../../facts/stable-source';
 import { sameUuid } from '../../model/lineage';
 import { type Device, type PeerDevice } from '../../model/objects';
@@ -33,24 +26,18 @@ function forget(device: Device, outcome: Device['lastResync']): void {
 
 /** A source is unstable if a Primary that we do not see may write to it during the resync (engine.md 5.11). */
 export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevice(peerDevice.device)): void {
-  const { uuids, decision } = peerDevice;
   const peer = node.peers.find((candidate) => candidate.peerDevice === peerDevice);
   const run = targetRunOf(peerDevice);
-  if (uuids === undefined || peer === undefined || run === undefined) return;
-  const isStable = peerSays(peerDevice, UUID_FLAG.STABLE) || hasStableSource(node, peer, 'new');
-  if (!isStable || decision?.hasPrimaryJoined === true) run.isSourceUnstable = true;
+  if (peerDevice.uuids === undefined || peer === undefined || run === undefined) return;
+  if (!peerSays(peerDevice, UUID_FLAG.STABLE) && !hasStableSource(node, peer, 'new'))
+    run.isSourceUnstable = true;
 }
 
 /** Part of every commit (engine.md 2.6 step 11). */
 export function noteUnstableResyncs({ links, devices }: StateChange): void {
-  const joins = links.some((link) => link.old.peerRole === Role.Unknown && gainsPrimary(link));
-  if (!joins && !links.some(losesPrimary)) return;
+  if (!links.some(losesPrimary)) return;
   for (const node of devices)
-    for (const { peerDevice, old, new: now } of node.peers) {
-      if (joins && peerDevice.decision && isOrBecomesSyncTarget(old.repl))
-        peerDevice.decision.hasPrimaryJoined = true;
-      if (isSyncTarget(now.repl)) noteUnstableSource(peerDevice, node);
-    }
+    for (const peer of node.peers) if (isSyncTarget(peer.new.repl)) noteUnstableSource(peer.peerDevice, node);
 }
 
 /** Checks the source's stability again: if the resync had to wait for its turn, the source may have been resynced itself since. */

@@ -5,7 +5,8 @@
  */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
-import { isConnected, isSyncTarget } from '../../facts/derived';
+import { UUID_FLAG } from '../../../wire/uuids110';
+import { isConnected, isSyncTarget, peerSays } from '../../facts/derived';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
 import { type TargetRun } from '../../model/resync-run';
@@ -15,13 +16,24 @@ import {
   type Side,
   type StateChange,
 } from '../../model/state-change';
-import { bitOf } from '../../node-mask';
+import { bitOf, hasNode, NO_NODES } from '../../node-mask';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 
 const takesPart = (connection: Connection): boolean =>
   isConnected(connection) && connection.capabilities.flushesRequests;
 const isPrimaryToAsk = (connection: Connection): boolean =>
-  takesPart(connection) && connection.now.peerRole === Role.Primary;
+  takesPart(connection) && (connection.now.peerRole === Role.Primary || isPrimaryOfSource(connection));
+
+/** The node is demoted, but a source still names it as its Primary: the peer acks of its last writes may be on their way. */
+const isPrimaryOfSource = ({ resource, peerNodeId }: Connection): boolean =>
+  resource.devices.some(({ peerDevices }) =>
+    peerDevices.some(
+      (source) =>
+        isSyncTarget(source.now.repl) &&
+        !peerSays(source, UUID_FLAG.STABLE) &&
+        hasNode(source.uuids?.nodeMask ?? NO_NODES, peerNodeId),
+    ),
+  );
 
 // --- the target of a resync
 
@@ -38,8 +50,13 @@ export function followFlushes(change: StateChange): void {
       peers.every((one) => one[side].peerReplication || one[side].repl === ReplicationState.Off);
     return peers.some((peer) => !syncsWithReplication(peer, 'old') && syncsWithReplication(peer, 'new'));
   });
-  if (begins || change.devices.some(meetsNewPrimary)) askPrimaries(resource);
+  if (begins || change.devices.some((node) => meetsNewPrimary(node) || node.peers.some(isRaisedSource)))
+    askPrimaries(resource);
 }
+
+/** No reply was awaited from this source, although the Primary may have written to it before its new state reached us. */
+const isRaisedSource = ({ old, new: { repl, pdsk } }: PeerDeviceChange): boolean =>
+  isSyncTarget(repl) && old.pdsk !== DiskState.UpToDate && pdsk === DiskState.UpToDate;
 
 /**
  * A Primary that has just connected has writes in flight that only our source gets. One that was just promoted, and waits to resync us, may
@@ -91,15 +108,15 @@ function upToDatePeers(resource: Resource): number {
 const isUpToDate = (connection: Connection): boolean =>
   connection.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 
-/** No reply is awaited from a node that is no longer Primary, or no longer UpToDate. */
+/** No reply is awaited from a node that is gone, or no longer UpToDate. A demoted Primary still replies, behind its last peer acks. */
 function cancelLost(resource: Resource): void {
   const { flushExpected } = resource.io;
   if (flushExpected.size === 0) return;
   const able = upToDatePeers(resource);
   for (const [node, mask] of flushExpected) {
     const primary = resource.connectionTo(node);
-    const isPrimary = primary !== undefined && isPrimaryToAsk(primary);
-    settle(resource, node, isPrimary ? mask & (able | bitOf(node)) : 0);
+    const isThere = primary !== undefined && takesPart(primary);
+    settle(resource, node, isThere ? mask & (able | bitOf(node)) : 0);
   }
 }
 function settle(resource: Resource, primaryNode: number, mask: number): void {

@@ -2,6 +2,7 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
+import { isOrBecomesSyncSource, isSyncTarget } from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
 import { type ReceiveEpoch } from '../../model/io-state';
@@ -12,7 +13,7 @@ import { type HandlerResult, peerFault, type PeerFault } from '../../model/packe
 import { type SectorRange } from '../../model/sector-range';
 import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
-import { forgetSentDagtag } from '../../send/packet-sender';
+import { forgetSentDagtag, sendOutOfSync } from '../../send/packet-sender';
 import { noteRecentWrite } from '../../send/transfer-log';
 import { notePosition } from '../../state/peer-reports';
 import { sendAck } from '../block-packets';
@@ -159,6 +160,20 @@ export function setUnackedBitsForTarget(target: PeerDevice): void {
     if (connection === target.connection) continue;
     for (const write of connection.io.unacked.all()) write.setBitsFor(target);
   }
+}
+
+/**
+ * The Primary is demoted, and we are about to report that we are stable. A target that begins its resync after that asks nobody for the
+ * last peer acks (flush-requests.ts), so it is told of these writes now.
+ */
+export function announceUnackedWrites(primary: Connection): void {
+  for (const write of primary.io.unacked.all())
+    for (const target of write.peerDevice.device.peerDevices) {
+      if (target === write.peerDevice || !isOrBecomesSyncSource(target.now.repl)) continue;
+      if (isSyncTarget(target.session.lastReplState)) continue;
+      write.setBitsFor(target);
+      sendOutOfSync(target, write.sector, write.sectors);
+    }
 }
 
 /** Our resync from `source` begins. A write that fails gets its peer ack late, and would otherwise remain on this disk alone. */
