@@ -113,12 +113,13 @@ export function setBitsForOthers(
 
 /**
  * A second sync source, which has to be told of new bits: otherwise it would report to third nodes that we still have the blocks that it
- * resynced, or wrote as Primary. It already knows the bits that were set when the bitmaps were exchanged.
+ * resynced, or wrote as Primary. It already knows the bits that were set when the bitmaps were exchanged. Not a source
+ * whose resync ends in this very change: it would keep the bits, and begin another resync.
  */
-const waitsForItsTurn = ({ now, bitmapSlot, connection, session }: PeerDevice): boolean =>
+const waitsForItsTurn = ({ next, bitmapSlot, connection, session }: PeerDevice): boolean =>
   bitmapSlot >= 0 &&
   isConnected(connection) &&
-  (isSyncTarget(now.repl) || (now.repl === ReplicationState.WFBitMapT && session.peerBitmap.isReceived));
+  (isSyncTarget(next.repl) || (next.repl === ReplicationState.WFBitMapT && session.peerBitmap.isReceived));
 
 /** Before a pass of the resync. True: bits were set since the last one, and have to be stored first. */
 export function takeNewBits(source: PeerDevice, bitmap: DeviceBitmap): boolean {
