@@ -6,7 +6,7 @@ import { openersInShort } from '../facts/opener-texts';
 import { hasCopiesWithout } from '../facts/quorum-view';
 import { changedField } from '../model/change-words';
 import { logLine } from '../model/object-log';
-import { type Device, type PeerDevice, type Resource } from '../model/objects';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { agreesToResize } from '../size/cluster-resize';
@@ -71,10 +71,21 @@ function isOfferBeforeOurEnd({ affected, packet }: RemoteTransaction): boolean {
 /** A node without good data of its own wants to be promoted, and has not been told yet that our disk is no longer UpToDate. */
 function countsOnFormerState(remote: RemoteTransaction): boolean {
   const initiator = remote.resource.connectionTo(remote.packet.initiatorNodeId);
+  const isForced = changedField(remote.packet, 'disk') === DiskState.UpToDate;
   const isMisled = (peer: PeerDevice): boolean =>
-    peer.now.repl > ReplicationState.Off && peer.now.pdsk !== DiskState.UpToDate && isTakenForUpToDate(peer);
+    peer.now.repl > ReplicationState.Off &&
+    peer.now.pdsk !== DiskState.UpToDate &&
+    (isTakenForUpToDate(peer) || (!isForced && hasNoDataInReach(peer)));
   return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
+
+/** No disk is UpToDate, so the peer goes by an old state of ours: our vote, on the control stream, would overtake the new one. */
+const hasNoDataInReach = ({ device, now }: PeerDevice): boolean =>
+  device.now.disk === DiskState.Outdated &&
+  now.pdsk <= DiskState.Inconsistent &&
+  device.peerDevices.every((other) =>
+    other.now.pdsk === DiskState.DUnknown ? !wantsBitmap(other) : other.now.pdsk <= DiskState.Outdated,
+  );
 
 export const isFarPromotion = (remote: RemoteTransaction): boolean =>
   changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
