@@ -193,26 +193,28 @@ export function takeDown(
       const statistics = last.snapshot.devices[index]?.statistics;
       return { ...device, ...(statistics && { statistics }) };
     });
-    const volumes = (record.volumes ?? []).map((volume, index) => ({
-      ...volume,
-      exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
-    }));
     runSteps(host, [requestStep(host, { command: 'down', resource: name })], ([second]) =>
-      done({ ...left, volumes, snapshot: { ...left.snapshot, devices } }, second),
+      done({ ...left, snapshot: { ...left.snapshot, devices } }, second),
     );
   });
 }
 
-/** `record` is from before `leavePeers`, since which the peers may have stopped counting each other. */
-export const recordAfterLeaving = <Record extends ResourceRecord>(
+/** `record` is from before `leavePeers`, since which the peers may have stopped counting each other, or got a new current UUID from us. */
+export function recordAfterLeaving<Record extends ResourceRecord>(
   resource: Resource,
   record: Record,
-): Record =>
-  withVotes(
-    record,
+): Record {
+  const last = recordOf(resource);
+  const volumes = (record.volumes ?? []).map((volume, index) => ({
+    ...volume,
+    exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
+  }));
+  return withVotes(
+    { ...record, volumes },
     (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node)),
     !hasGivenUpQuorum(resource),
   );
+}
 
 /** The record for a crash during `leavePeers`, when it is unknown which peers were already left. */
 export const recordWhileLeaving = <Record extends ResourceRecord>(record: Record): Record =>
