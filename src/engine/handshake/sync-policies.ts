@@ -120,7 +120,8 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   const { peerDevice } = view;
   const { connection } = peerDevice;
   const { options } = connection;
-  runHelper('initial-split-brain', peerDevice);
+  const isRetry = isDecidedLater(view) && connection.refusal?.kind === 'split-brain';
+  if (!isRetry) runHelper('initial-split-brain', peerDevice);
   const ambiguous = found.kind === 'split-brain-disconnect';
   let strategy: Strategy = found;
   if (!ambiguous || options.alwaysAsbp || (waitsForQuorum(view) && sideByQuorum(view) !== 'undecided'))

@@ -9,6 +9,7 @@ import {
   isDetached,
   isStale,
   mayReturnToUpToDate,
+  diskStateFromMetadata,
 } from '../facts/data-trust';
 import { gainsPrimary, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
@@ -121,7 +122,8 @@ export function compareWithDisklessPrimary(
   const met = meetsDisklessPrimary(node, peer);
   const { device, old, new: next } = node;
   // An Inconsistent disk, partly resynced or invalidated, can have an equal UUID too.
-  const mayBeRaised = old.disk < DiskState.UpToDate && next.disk !== DiskState.Inconsistent;
+  const disk = next.disk === DiskState.Negotiating ? diskStateFromMetadata(node, 'new') : next.disk;
+  const mayBeRaised = old.disk < DiskState.UpToDate && disk !== DiskState.Inconsistent;
   if (met === 'our-data' && mayBeRaised && raiseDisk(device, 'diskless-primary'))
     notes.log(device, 'Upgrading local disk to D_UP_TO_DATE since current UUID matches.');
   if (met === 'other-data' && next.disk === DiskState.UpToDate) {

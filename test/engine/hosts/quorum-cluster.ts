@@ -121,8 +121,8 @@ export class QuorumCluster {
   }
 
   /** Its application opens the device. */
-  promote(host: TestHost): void {
-    host.primary();
+  promote(host: TestHost, force = false): void {
+    host.primary(force);
     this.openers.set(host, host.open(true));
   }
   close(host: TestHost): void {

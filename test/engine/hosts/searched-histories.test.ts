@@ -474,6 +474,33 @@ test.each([
   ],
   ['three-disks', 'manager b; invalidate-remote c a'],
   ['three-disks-client', 'invalidate-remote c b'],
+  [
+    'two-disks-client-both',
+    'lag a b 7.5,; lag b a 52 data,; lag b c 37 data,; unplug c a; heal a c; lag c a 12 data,; write,; pull a, 0.09 ms; wait, 10 ms; mend a',
+  ],
+  [
+    'two-disks-client-io-error',
+    'lag a b 184 data,; lag c a 119 control,; lag b c 37 data,; crash b, until change 8; stop-service',
+  ],
+  [
+    'two-disks-client-linstor',
+    'lag a b 104,; lag c a 296 control,; lag b a 23,; crash b, until change 8; stop-service',
+  ],
+  [
+    'two-disks-client-linstor',
+    'slow-helpers b 394,; lag a b 49 data,; lag c a 331 control,; crash b, until change 8; stop-service',
+  ],
+  ['three-disks-io-error', 'lag a c 16 data,; lag b c 46,; crash a, 132 ms; invalidate b'],
+  [
+    'three-disks-client-linstor',
+    'load later=8 think=40; lag a b 64,; lag d a 40 control,; reload d, 21 ms; crash b',
+  ],
+  [
+    'two-disks-client-io-error',
+    'lag a b 39 data,; lag b a 12,; lag b c 17 data,; lag c a 79 control,; replace b, 280 ms; reload c',
+  ],
+  ['five-disks-io-error', 'isolate a e,; fail e; replace b; heal e b; mend e; heal'],
+  ['five-disks-linstor', 'isolate a c,; fail c, 14000 ms; replace d; mend c; heal c d; heal a e; heal'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -550,6 +577,7 @@ test.each([
     'three-disks-client-linstor',
     'cut d b, until d: sending new; isolate d c; kill d; stop-service; start-service; heal b c; fail b; kill a; cut a b; heal a c; up a',
   ],
+  ['e', 'five-disks-linstor', 'isolate a e,; fail a; detach b; heal e c; heal; attach b'],
 ])('%s has the unused UUID of a minority, and is resynced without an operator', (node, layout, steps) => {
   const history = parseHistory([...(layouts.get(layout) ?? []), steps].join('; '));
   expect(playHistory(history)).toBe(`${node} is synced as a whole`);
