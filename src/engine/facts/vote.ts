@@ -15,6 +15,13 @@ import { isOrBecomesSyncTarget } from './derived';
 export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
 
+/** A diskless node reports no earlier UUIDs, but an UpToDate disk with the same current UUID does. */
+const hasUuidThatKnowsVote = (peer: PeerDevice): boolean =>
+  knowsVote(peer) ||
+  peer.device.peerDevices.some(
+    (one) => servesData(one) && sameUuid(one.peerUuid, peer.peerUuid) && knowsVote(one),
+  );
+
 export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
   backing !== undefined &&
   vote.uuid !== 0n &&
@@ -94,7 +101,7 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   const needsNoVote = peer.now.repl === ReplicationState.Off || peerDevices.some(isWorkingPrimary);
   const isVouchedFor =
     session.peerQuorate && (peerRole === Role.Primary || (peerDisk > DiskState.Outdated && needsNoVote));
-  if ((peerDisk < lowest && !mayResume) || isVouchedFor || knowsVote(peer)) return false;
+  if ((peerDisk < lowest && !mayResume) || isVouchedFor || hasUuidThatKnowsVote(peer)) return false;
   if (
     vote.uuid === 0n
       ? options.intentionalDiskless || now.disk >= DiskState.Outdated

@@ -150,9 +150,11 @@ function dueByDisks(device: Device): DueResync[] {
   return due('catch-up', sources.find(hasOurUuid), patience);
 }
 
-/** No resync is running. A paused one with us as source does not count: it may be waiting for our disk to become UpToDate. */
-const bringsNothing = ({ now: { repl } }: PeerDevice): boolean =>
-  repl <= ReplicationState.Established || repl === ReplicationState.PausedSyncS;
+/** No resync is running. A paused one does not count if we are its source, or its source is Inconsistent: both may wait for our disk. */
+const bringsNothing = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
+  repl <= ReplicationState.Established ||
+  repl === ReplicationState.PausedSyncS ||
+  (repl === ReplicationState.PausedSyncT && pdsk === Inconsistent);
 
 const isDisklessPrimary = ({ connection, now }: PeerDevice): boolean =>
   connection.now.peerRole === Role.Primary && now.pdsk === DiskState.Diskless;

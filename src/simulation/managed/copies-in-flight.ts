@@ -2,6 +2,7 @@
  * Which disks a write in flight may complete on. While a Primary is away its peers may resync each other in either direction, since no
  * completed write is at stake. So a copy counts only if it was made since that node last connected to the Primary.
  */
+import { ConnectionState } from '../../control/contract/states';
 import { type ManagedNode } from './managed-node';
 import { offsetOf, volumeOf, type Write } from './write-ledger';
 
@@ -28,7 +29,7 @@ export class CopiesInFlight {
   statusChanged(node: ManagedNode): void {
     for (const { primary, holders, away } of this.writes.values())
       for (const peer of primary === node ? node.peers : []) {
-        if (!node.isEstablished(peer)) away.add(peer);
+        if (node.viewOf(peer)?.cstate !== ConnectionState.Connected) away.add(peer);
         else if (away.delete(peer)) holders.delete(peer);
       }
   }

@@ -501,6 +501,15 @@ test.each([
   ],
   ['five-disks-io-error', 'isolate a e,; fail e; replace b; heal e b; mend e; heal'],
   ['five-disks-linstor', 'isolate a c,; fail c, 14000 ms; replace d; mend c; heal c d; heal a e; heal'],
+  ['four-disks-client-two-copies', 'stop-service, 3.3 ms; hang d'],
+  [
+    'four-disks-client',
+    'load seed=51 writers=2 burst=0 later=6 think=100 eager=1 flushes=0.15 fua=0.1 zeros=0 reads=0 overlaps=0 blocks=32 sectors=40 scatter=0.3 scattered=1; lag a d 0.28 data,; lag a e 0.75 data,; slow-disk b 0.14,; lag b e 0.65 data,; lag c a 0.35 control,; lag e c 0.48 data,; lag e d 0.74 data,; wait, 1.1 ms; cut e d, until partial-write 1; wait, 0.038 ms; heal d e,; wait, until b: Began resync; cut e b, until partial-write 1; heal b e,; wait',
+  ],
+  [
+    'three-disks-linstor',
+    'volumes 2; load seed=179 writers=8 burst=0 later=0 think=0 eager=0.2 flushes=0.4 fua=0 zeros=0.2 reads=0 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1; slow-disk a 2.2,; lag a b 60 control,; lag a c 4.6 control,; lag b a 76,; jitter b a 22,; pull b; down c; stop-service; fail a volume 1 writes, until completion 3; busy; mend b,; start-service,; up c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -1,5 +1,6 @@
 /** Tracks whether a sync target's data come from a stable source, alone or among several sources (engine.md 5.11). */
 import { UUID_FLAG } from '../../../wire/uuids110';
+import { isKnownDisk } from '../../facts/data-trust';
 import { isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
 import { hasStableSource } from '../../facts/stable-source';
 import { sameUuid } from '../../model/lineage';
@@ -35,9 +36,12 @@ export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevic
 
 /** Part of every commit (engine.md 2.6 step 11). */
 export function noteUnstableResyncs({ links, devices }: StateChange): void {
-  if (!links.some(losesPrimary)) return;
   for (const node of devices)
-    for (const peer of node.peers) if (isSyncTarget(peer.new.repl)) noteUnstableSource(peer.peerDevice, node);
+    for (const { peerDevice, old, new: now } of node.peers) {
+      if (isSyncTarget(now.repl) && links.some(losesPrimary)) noteUnstableSource(peerDevice, node);
+      // The source of a failed resync may be gone, and another can be tried.
+      if (isKnownDisk(old.pdsk) && !isKnownDisk(now.pdsk)) forget(node.device, 'failed');
+    }
 }
 
 /** Checks the source's stability again: if the resync had to wait for its turn, the source may have been resynced itself since. */
