@@ -267,7 +267,8 @@ export function sendState(peerDevice: PeerDevice): void {
   sendBehindUuids(peerDevice, () => {
     const state = stateToWire(stateWord(peerDevice), connection.agreedProtocol);
     connection.link.sendData({ type: 'P_STATE', volume: device.vnr, state });
-    noteAnnounced(peerDevice, { disk: device.now.disk });
+    if (peerDevice.announced.disk !== device.now.disk)
+      noteAnnounced(peerDevice, { disk: device.now.disk, diskChangedAt: device.resource.time });
   });
 }
 /** Sends our role after a demotion. */

@@ -79,9 +79,13 @@ function countsOnFormerState(remote: RemoteTransaction): boolean {
   return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
 
-/** No disk is UpToDate, so the peer goes by an old state of ours: our vote, on the control stream, would overtake the new one. */
-const hasNoDataInReach = ({ device, now }: PeerDevice): boolean =>
+/**
+ * No disk that we know is UpToDate, so the peer may go by an old state of ours: our vote, on the control stream, would overtake the new
+ * one. Only until that state must have arrived, since the peer may have a disk that is not configured here.
+ */
+const hasNoDataInReach = ({ device, connection, announced, now }: PeerDevice): boolean =>
   device.now.disk === DiskState.Outdated &&
+  device.resource.time - announced.diskChangedAt < connection.options.timeout * 100 &&
   now.pdsk <= DiskState.Inconsistent &&
   device.peerDevices.every((other) =>
     other.now.pdsk === DiskState.DUnknown ? !wantsBitmap(other) : other.now.pdsk <= DiskState.Outdated,
