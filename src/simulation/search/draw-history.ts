@@ -96,7 +96,7 @@ class Drawing {
     if (random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
     const fitting = PATTERNS.filter((one) => stepsOf(one) <= this.stepsLeft);
     const pattern =
-      fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.3) && random.pick(fitting);
+      fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.45) && random.pick(fitting);
     for (let turns = 10 * (this.stepsLeft + 4); turns > 0; turns--) {
       if (pattern && this.stepsLeft >= stepsOf(pattern) && this.repairs().length === 0) this.follow(pattern);
       else if (!this.anyStep(pattern !== false)) return;

@@ -22,6 +22,11 @@ export const PATTERNS: readonly (readonly Move[])[] = [
     { verbs: RESTARTS, aims: ['primary', 'voters'], then: 'soon' },
     { verbs: [...RESTARTS, ...STOPS], aims: ['any'], then: 'written' },
   ],
+  // The Primary is shut down while a voter restarts, so it may leave as the last node.
+  [
+    { verbs: ['down'], aims: ['primary'], then: 'soon' },
+    { verbs: ['crash'], aims: ['voters'], then: 'written' },
+  ],
   // One disk is left behind. Then a voter loses its disk and its memory, and the newest data go away.
   [
     { verbs: LEAVES, aims: ['voters'], then: 'written' },
