@@ -275,6 +275,8 @@ export interface PeerWrite extends SectorRange {
   readonly dagtag: number;
   readonly finished: boolean;
   readonly holdsExtents: boolean;
+  /** Its bits are set until its peer ack clears them. A write that failed, or went to a former disk, may get no peer ack. */
+  readonly isReleasedEarly: boolean;
   retryAfterConflict(): void;
   cancel(): void;
   readonly isLost: boolean;

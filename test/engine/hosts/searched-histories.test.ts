@@ -510,6 +510,10 @@ test.each([
     'three-disks-linstor',
     'volumes 2; load seed=179 writers=8 burst=0 later=0 think=0 eager=0.2 flushes=0.4 fua=0 zeros=0.2 reads=0 overlaps=1 blocks=4 sectors=0 scatter=0 scattered=1; slow-disk a 2.2,; lag a b 60 control,; lag a c 4.6 control,; lag b a 76,; jitter b a 22,; pull b; down c; stop-service; fail a volume 1 writes, until completion 3; busy; mend b,; start-service,; up c',
   ],
+  [
+    'four-disks-client-two-copies',
+    'load seed=558 writers=2 burst=40 later=0 think=10 eager=0 flushes=0.03 fua=0.1 zeros=0 reads=0 overlaps=0 blocks=4 sectors=0 scatter=0.3 scattered=1; slow-disk d 0.15,; lag d a 1.6 data,; lag d e 0.21,; replace d,; busy, until disk-operation 8; wait, 1.2 ms; start-service, until disk-operation 6; crash a; mend a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -88,6 +88,9 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   get finished(): boolean {
     return this.stage === 'written' || this.stage === 'failed';
   }
+  get isReleasedEarly(): boolean {
+    return this.stage === 'written' && !this.holdsExtents && this.backing === this.peerDevice.device.backing;
+  }
   get isWaiting(): boolean {
     return this.stage === 'waiting';
   }
