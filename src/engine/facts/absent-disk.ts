@@ -77,11 +77,12 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
   const isSource = (other: PeerDevice): boolean =>
     other !== peerDevice && other.now.pdsk === DiskState.UpToDate;
   if (old.repl !== ReplicationState.SyncSource && peerDevice.device.peerDevices.some(isSource)) return true;
-  // Another Primary's writes may have set bits here that the sync target does not have, so our count proves nothing.
-  const { usesQuorum, connections } = peerDevice.resource;
+  // Another Primary's writes may have set bits here that the sync target does not have, so our count proves nothing. That
+  // Primary may have been demoted since.
+  const { usesQuorum, isPrimary, connections } = peerDevice.resource;
   const isOrWasPrimary = ({ now, lostPrimary }: Connection): boolean =>
     now.peerRole === Role.Primary || lostPrimary !== undefined;
-  if (usesQuorum && connections.some(isOrWasPrimary)) return true;
+  if (usesQuorum && (connections.some(isOrWasPrimary) || (!isPrimary && connections.length > 1))) return true;
   const bits = outOfSyncBits(peerDevice);
   return bits * 8 <= peerDevice.connection.resyncInFlight;
 }

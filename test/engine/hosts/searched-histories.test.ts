@@ -514,6 +514,10 @@ test.each([
     'four-disks-client-two-copies',
     'load seed=558 writers=2 burst=40 later=0 think=10 eager=0 flushes=0.03 fua=0.1 zeros=0 reads=0 overlaps=0 blocks=4 sectors=0 scatter=0.3 scattered=1; slow-disk d 0.15,; lag d a 1.6 data,; lag d e 0.21,; replace d,; busy, until disk-operation 8; wait, 1.2 ms; start-service, until disk-operation 6; crash a; mend a',
   ],
+  [
+    'two-disks-client-linstor',
+    'load seed=812 writers=2 burst=6 later=2 eager=1 blocks=4 sectors=12; lag b a 0.53 data,; wait, 12 ms; unplug b c, until a: -> Failed; heal b c,; slow-disk b 0.23,; lag b c 1.9 data,; wait, 540 ms; unplug b c,; heal a c; slow-disk a 0.28,; lag c a 0.11 data,; unplug a b; heal b c; heal a b,; slow-disk a 0.48,; slow-disk b 1.4,; wait, until c: Committing; reload a, 120 ms; down b,; down c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
