@@ -112,5 +112,5 @@ function settleReconciliation(change: StateChange): void {
   if (change.devices.some(({ device }) => hasReconcileHold(device))) return;
   const { Consistent } = DiskState;
   const doubted = change.devices.some((node) => node.old.disk === Consistent && node.new.disk === Consistent);
-  if (doubted) askCluster(resource, 'lost-peer');
+  if (doubted) resource.soon(() => askCluster(resource, 'lost-peer'));
 }

@@ -518,6 +518,10 @@ test.each([
     'two-disks-client-linstor',
     'load seed=812 writers=2 burst=6 later=2 eager=1 blocks=4 sectors=12; lag b a 0.53 data,; wait, 12 ms; unplug b c, until a: -> Failed; heal b c,; slow-disk b 0.23,; lag b c 1.9 data,; wait, 540 ms; unplug b c,; heal a c; slow-disk a 0.28,; lag c a 0.11 data,; unplug a b; heal b c; heal a b,; slow-disk a 0.48,; slow-disk b 1.4,; wait, until c: Committing; reload a, 120 ms; down b,; down c',
   ],
+  [
+    'four-disks-linstor',
+    'manager b; luck 52897; load seed=578 writers=8 burst=16 later=6 think=0 eager=0 flushes=1 fua=0.6 zeros=0.2 reads=0 overlaps=1 blocks=32 sectors=12 scatter=0.3 scattered=1; lag a b 0.96 control,; lag a c 4.4 data,; lag b a 5 control,; lag b c 3.6,; lag c d 9 control,; wait, 14 ms; power-off b, until disk-operation 2; invalidate-remote c d, 1100 ms',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
