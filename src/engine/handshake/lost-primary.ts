@@ -45,9 +45,13 @@ export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void 
   lost.lostPrimary = {
     stage: 'untold',
     lostBeforeBy,
-    inSync: peers.filter((peer) => outOfSyncBits(peer) === 0),
+    inSync: mayHaveBeenSkipped(lost) ? [] : peers.filter((peer) => outOfSyncBits(peer) === 0),
   };
 }
+
+/** A disk has joined the write stream after a write that has no peer ack. It may have our position, and lack that write. */
+const mayHaveBeenSkipped = ({ io }: Connection): boolean =>
+  (io.unacked.first()?.dagtag ?? Infinity) < io.lastJoin;
 
 /** *In commit.* */
 export function noteFailedDisk(

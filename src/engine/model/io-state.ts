@@ -76,6 +76,8 @@ export class ConnectionIo {
   readonly unacked = new Fifo<PeerWrite>();
   /** The position of the last of them that has set its bits before its peer ack, since the activity log was full. */
   releasedUpTo = 0;
+  /** The position at which another disk last joined the peer's write stream (`markJoin`). */
+  lastJoin = 0;
   /** Data of received writes that are not on the disk yet, and the pause of the data stream while they exceed max-buffers. */
   bufferedBytes = 0;
   bufferPause: { readonly generation: number; timer: TimerHandle } | undefined;

@@ -1,11 +1,12 @@
 /** Finish actions: part of the commit itself, `now` still shows the old state (engine.md 2.6). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState } from '../../control/contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { noteUnstableResyncs } from '../data/resync/source-stability';
 import { giveUpConfirmation } from '../data/writes/complete-write';
 import { currentUuidOf, hasReconcileHold } from '../facts/data-trust';
 import {
   failsRequests,
+  gainsDisk,
   gainsPrimary,
   hasAttached,
   isDemotion,
@@ -14,7 +15,6 @@ import {
 } from '../facts/derived';
 import { dropBitmapSlots } from '../model/device-disk';
 import { hex16, logLine } from '../model/object-log';
-import { type PeerDeviceState } from '../model/objects';
 import { type DeviceChange, type StateChange } from '../model/state-change';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { setExposedUuid } from '../state/exposed-uuid';
@@ -93,10 +93,7 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
 
 /** From now on writes may complete under our current UUID, here or on a peer that learns it. */
 const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolean =>
-  isPromotion(change) ||
-  peers.some(({ old, new: now, link }) => gainsPrimary(link) || (!hasDisk(old) && hasDisk(now)));
-const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
-  repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent;
+  isPromotion(change) || peers.some((peer) => gainsPrimary(peer.link) || gainsDisk(peer));
 
 /** Step 12. */
 function releaseRequests(change: StateChange): void {

@@ -6,6 +6,7 @@ import { initialiseResync } from '../data/resync/resync-start';
 import { initialiseVerify, verifyEnded } from '../data/verify/verify-run';
 import { isStale } from '../facts/data-trust';
 import {
+  gainsDisk,
   isAheadOrBehind,
   isBitmapExchange,
   isPausedSync,
@@ -22,6 +23,7 @@ import { reviewPostponedResyncs } from '../handshake/resync-after-unstable';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { notePeerData, noteResyncDecided } from '../out-of-sync/peer-data';
 import { announceDagtag } from '../send/packet-sender';
+import { markJoin } from '../send/transfer-log';
 import { expectAnswerTo, reviewExposedByPeer } from '../state/peer-reports';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
@@ -29,6 +31,7 @@ import { noteResyncStart } from '../uuid/resync-uuids';
 /** Step 2. */
 export function finishReplication(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
+  if (gainsDisk(peer)) markJoin(peerDevice.resource);
   if (!shouldReplicate(peer.old) && shouldReplicate(peer.new)) announceDagtag(peerDevice.connection);
   const from = peer.old.repl;
   const to = peer.new.repl;

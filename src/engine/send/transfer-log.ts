@@ -32,8 +32,21 @@ export function appendToLog(resource: Resource, request: WriteRequest): void {
 /** Our position in the write stream continues from where it was when this disk was last used. */
 export function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
   const newest = peers.reduce((most, { bitmapDagtag }) => (bitmapDagtag > most ? bitmapDagtag : most), 0n);
-  if (newest <= resource.dagtag) return;
-  resource.dagtag = Number(newest);
+  if (newest > resource.dagtag) skipTo(resource, Number(newest));
+}
+
+/**
+ * A peer's disk joins our write stream, and may lack writes whose peer acks the other disks still await. We skip one position, so that
+ * if we are lost, a disk that has the same position as that one knows of the join (handshake/lost-primary.ts).
+ */
+export function markJoin(resource: Resource): void {
+  if (!resource.isPrimary || resource.connections.length < 2) return;
+  skipTo(resource, resource.dagtag);
+  skipTo(resource, resource.dagtag + 1);
+}
+
+function skipTo(resource: Resource, dagtag: number): void {
+  resource.dagtag = dagtag;
   if (!resource.isPrimary) return;
   // Our resync requests name this position, and there may be no later write to tell it to the peers.
   for (const connection of resource.connections)

@@ -522,6 +522,10 @@ test.each([
     'four-disks-linstor',
     'manager b; luck 52897; load seed=578 writers=8 burst=16 later=6 think=0 eager=0 flushes=1 fua=0.6 zeros=0.2 reads=0 overlaps=1 blocks=32 sectors=12 scatter=0.3 scattered=1; lag a b 0.96 control,; lag a c 4.4 data,; lag b a 5 control,; lag b c 3.6,; lag c d 9 control,; wait, 14 ms; power-off b, until disk-operation 2; invalidate-remote c d, 1100 ms',
   ],
+  [
+    'two-disks-client-both',
+    'load seed=49 writers=8 burst=16 later=6 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=1 blocks=32 sectors=40 scatter=0 scattered=1; crash b, until completion 1; power-off c, until change 4; up c, until completion 3; wait',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

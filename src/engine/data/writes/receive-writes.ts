@@ -115,6 +115,7 @@ function concurrentWrites(peerDevice: PeerDevice, ...writes: SectorRange[]): Pee
 /** P_DAGTAG: the position of the next write. */
 export function receiveDagtag(connection: Connection, dagtag: number): void {
   if (dagtag < connection.lastDagtag) positionWentBack(connection, dagtag);
+  if (dagtag === connection.lastDagtag + 1) connection.io.lastJoin = dagtag;
   notePosition(connection, dagtag);
   connection.receivedDagtag = true;
   for (const { device } of connection.peerDevices)
@@ -216,6 +217,7 @@ function windUp(connection: Connection): void {
   for (const write of unacked) abandonPeerWrite(write);
   for (const { device } of connection.peerDevices) device.io.recentWrites.forget(connection.peerNodeId);
   io.droppedWrites = false;
+  io.lastJoin = 0;
   forgetSentDagtag(connection);
   connection.receivedDagtag = false;
   for (const peerDevice of connection.peerDevices) {

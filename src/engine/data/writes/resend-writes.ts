@@ -7,6 +7,7 @@ import { type Connection, type PeerDevice } from '../../model/objects';
 import { type PeerDeviceChange } from '../../model/state-change';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
+import { announceDagtag } from '../../send/packet-sender';
 import { closeEpochBefore } from '../../send/transfer-log';
 import { settle } from './complete-write';
 import { losePart } from './lost-peer-writes';
@@ -40,6 +41,7 @@ export function resendRequests(connection: Connection): void {
     }
   }
   closeEpochBefore(connection, connection.resource.io.epoch);
+  if (connection.io.sentWrites.length > 0) announceDagtag(connection);
 }
 
 /**
