@@ -36,7 +36,7 @@ const [RUNS, more] =
 const program = path.join(__dirname, '../dist/explore.cjs');
 
 const failed = RUNS.filter((options) => {
-  const args = ['--no-turbo-inlining', program, ...options.split(' '), ...more];
+  const args = [program, ...options.split(' '), ...more];
   return spawnSync(process.execPath, args, { stdio: 'inherit' }).status !== 0;
 });
 console.log(`${RUNS.length - failed.length} of ${RUNS.length} runs passed`);

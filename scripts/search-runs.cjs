@@ -21,7 +21,7 @@ function seedOfEngine() {
 }
 
 const options = ['--histories', HISTORIES, '--seed', seedOfEngine(), ...LAYOUTS].map(String);
-const node = ['--no-turbo-inlining', '--max-semi-space-size=64', path.join(root, 'dist/search.cjs')];
+const node = ['--max-semi-space-size=64', path.join(root, 'dist/search.cjs')];
 const { status } = spawnSync(process.execPath, [...node, ...options, ...process.argv.slice(2)], {
   stdio: 'inherit',
 });

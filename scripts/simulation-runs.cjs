@@ -41,7 +41,7 @@ function passes(options) {
   console.log(`== simulate ${options.join(' ')}`);
   // No row runs long enough to earn back the compiler's time for inlining.
   return (
-    spawnSync(process.execPath, ['--no-turbo-inlining', program, ...options], { stdio: 'inherit' }).status ===
+    spawnSync(process.execPath, [program, ...options], { stdio: 'inherit' }).status ===
     0
   );
 }

@@ -1,5 +1,7 @@
 /** What `npm run simulate` and `npm run explore` have in common. */
+import v8 from 'node:v8';
 import { writeOutput } from '../control/program/write-output';
+import { BadStep } from './history/arguments';
 
 export const print = (line: string): void => writeOutput(1, Buffer.from(`${line}\n`));
 
@@ -16,20 +18,22 @@ export function choiceOf<T extends string>(text: string, choices: readonly T[]):
   return choice;
 }
 
-/** The exit status is 1 unless `run` returns true, and 20 if `read` throws. */
+/** The exit status is 1 unless `run` returns true, and 20 if `read` throws or a step is mistyped. */
 export async function runCommand<T>(
   usage: string,
   read: () => T,
   run: (command: T) => boolean | Promise<boolean>,
 ): Promise<void> {
   if (process.argv.includes('--help')) return print(usage);
-  let command: T;
+  // The engine has no hot spot, and compiling it with inlining takes minutes of processor time.
+  v8.setFlagsFromString('--no-turbo-inlining');
+  let command: T | undefined;
   try {
     command = read();
+    if (!(await run(command))) process.exitCode = 1;
   } catch (error) {
+    if (command !== undefined && !(error instanceof BadStep)) throw error;
     print(`${error instanceof Error ? error.message : String(error)}\n${usage}`);
     process.exitCode = 20;
-    return;
   }
-  if (!(await run(command))) process.exitCode = 1;
 }

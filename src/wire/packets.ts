@@ -94,6 +94,8 @@ export const DDS = {
   ASSUME_UNCONNECTED_PEER_HAS_SPACE: 1,
   NO_RESYNC: 2,
   IGNORE_PEER_CONSTRAINTS: 4,
+  /** Ours alone, and sent with NO_RESYNC: the new storage is out of sync all the same, and is resynced later. */
+  IN_TURNS: 0x4000,
 } as const;
 
 /**

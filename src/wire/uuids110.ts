@@ -26,7 +26,7 @@ export const UUID_FLAG = {
   UNUSED_CURRENT: 0x8_0000_0000n,
   /** As well: a resync may step over holes. */
   KNOWS_HOLES: 0x100_0000_0000n,
-  /** As well: the sender takes the packets from 0x7500 on. */
+  /** As well: the sender takes the packets from 0x7500 on, and `DDS.IN_TURNS`. */
   KNOWS_BAD_BLOCKS: 0x8000_0000_0000n,
 } as const;
 /** What a kernel module does not know of. */

@@ -147,7 +147,8 @@ export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer):
   changeClusterWide(resource, change, (code, infoTexts) => {
     // No verify has begun, so the next one continues where the last one ended.
     if (verifyOf(peerDevice) === former) setVerifyRange(peerDevice, verifyPosition, verifyStop);
-    answer(refuse(code, ...infoTexts));
+    const hint = 'This node is diskless, so nothing is verified. Run verify on a node with a disk.';
+    answer(refuse(code, ...(device.options.intentionalDiskless ? [hint] : infoTexts)));
   });
 }
 

@@ -1,21 +1,24 @@
 /** resize (engine.md 9.9): agreed by all reachable nodes. Sizes in sectors. */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
 import { type ControlReply, type Resize } from '../../control/contract/requests';
+import { Role } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
 import { type DisksFollowed } from '../disk/follow-disks';
+import { isDetached } from '../facts/data-trust';
+import { peerSays } from '../facts/derived';
 import { determineSize, misses, sizeText } from '../facts/device-size';
 import { EMPTY_CHANGE } from '../model/change-words';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { logLine } from '../model/object-log';
-import { type Device, directlyConnected } from '../model/objects';
+import { type Device, directlyConnected, type PeerDevice } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { type ClusterChange } from '../model/twopc-state';
 import { ALL_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { reconcile } from '../reconcile/reconcile';
 import {
-  adoptAgreedSize,
   applyAgreedSize,
   isDiskfulPrimary,
   maximumSize,
@@ -72,6 +75,15 @@ const REFUSALS: Partial<Record<DisksFollowed, number>> = {
   failed: ErrorCode.MetaIo,
 };
 
+/** A Primary is the source of the new storage, so it has to set the bits. A kernel module or an earlier release would not, in turns. */
+function resyncFlags({ resource, peerDevices }: Device): number {
+  const setsBits = (peer: PeerDevice): boolean =>
+    peer.connection.now.peerRole !== Role.Primary ||
+    isDetached(peer.now.pdsk) ||
+    peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
+  return resyncsInTurns(resource) && peerDevices.every(setsBits) ? DDS.NO_RESYNC | DDS.IN_TURNS : 0;
+}
+
 /** Agrees on the new size, after the size of our disks has been read again. */
 function agree(device: Device, request: Resize, answer: Answer): void {
   const { resource } = device;
@@ -80,24 +92,21 @@ function agree(device: Device, request: Resize, answer: Answer): void {
   if (userSize > own) return answer(refuse(ErrorCode.DiskTooSmall, ...noteSmallMetaDisk(device)));
   const ddsFlags =
     (request.assumePeerHasSpace ? DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE : 0) |
-    (request.assumeClean ? DDS.NO_RESYNC : 0);
-  const isInTurns = resyncsInTurns(resource);
+    (request.assumeClean ? DDS.NO_RESYNC : resyncFlags(device));
   let shrinks = false;
   const before = device.size;
   forgetRefusal(device);
   const alone = (): void => void (shrinks = !resizeAlone(device, userSize, ddsFlags));
   const agreed = (size: number, diskfulPrimaries: NodeMask): void => {
     const plan = { size, userSize, ddsFlags, diskfulPrimaries };
-    if (!isInTurns)
-      return applyAgreedSize(device, { ...plan, committedBy: NO_NODES, committedTo: ALL_NODES });
-    adoptAgreedSize(device, plan);
+    applyAgreedSize(device, { ...plan, committedBy: NO_NODES, committedTo: ALL_NODES });
     reconcile(device);
   };
   const change: ClusterChange = {
     kind: 'resize',
     options: { tag: 'resize' },
     volume: device.vnr,
-    resize: { device, userSize, ddsFlags: isInTurns ? ddsFlags | DDS.NO_RESYNC : ddsFlags, alone, agreed },
+    resize: { device, userSize, ddsFlags, alone, agreed },
     edit: () => undefined,
     word: () => EMPTY_CHANGE,
   };

@@ -58,7 +58,7 @@ function hasOlderData(peerDevice: PeerDevice): boolean {
 }
 
 export function applyAgreedSize(device: Device, agreed: AgreedSize): void {
-  if (adoptAgreedSize(device, agreed))
+  if (adoptAgreedSize(device, agreed) && (agreed.ddsFlags & DDS.IN_TURNS) === 0)
     for (const peerDevice of device.peerDevices) resyncNewStorage(peerDevice, agreed);
 }
 
@@ -70,7 +70,7 @@ export function adoptAgreedSize(
   const { backing, resource } = device;
   const { host } = resource;
   const grown = agreed.size > device.size;
-  const resync = (agreed.ddsFlags & DDS.NO_RESYNC) === 0;
+  const resync = (agreed.ddsFlags & (DDS.NO_RESYNC | DDS.IN_TURNS)) !== DDS.NO_RESYNC;
   changeOptionsOfDisk(device, { size: agreed.userSize });
   if (agreed.size === device.size) return false;
   backing?.resizeBitmap(agreed.size, grown && resync);

@@ -47,5 +47,5 @@ export function checkConverged(cluster: CheckedCluster): void {
   );
   if (sectors < cluster.settings.dataSectors)
     throw new Violation(`only ${sectors} sectors after convergence`);
-  compareDisks(cluster, [ledger], throwViolation, sectors);
+  compareDisks(cluster, [ledger], throwViolation);
 }

@@ -35,12 +35,7 @@ function difference(
   return undefined;
 }
 
-export function compareDisks(
-  cluster: Cluster,
-  ledgers: readonly Ledger[],
-  report: Report,
-  sectors = cluster.hardware.dataSectors,
-): void {
+export function compareDisks(cluster: Cluster, ledgers: readonly Ledger[], report: Report): void {
   const disks = replicas(cluster);
   const [first] = disks;
   for (const node of disks) {
@@ -51,8 +46,8 @@ export function compareDisks(
     } else if (first !== undefined && first !== node)
       for (const [volume, { medium }] of node.disks.entries()) {
         const other = first.disks[volume]?.medium;
-        const sector =
-          other && difference(other, medium, sectors * sectorBytes, cluster.garbage !== undefined);
+        const length = Math.min(cluster.equalBelow, node.exports[volume]?.size ?? Infinity);
+        const sector = other && difference(other, medium, length, cluster.garbage !== undefined);
         const text = `${first.letter} and ${node.letter} are UpToDate and differ`;
         if (sector !== undefined) report('disks-differ', text, `sector ${sector} of volume ${volume}`);
       }

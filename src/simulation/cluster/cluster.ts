@@ -27,6 +27,8 @@ export abstract class Cluster<N extends Node = Node> {
   readonly histogram = new Histogram();
   readonly volumes: readonly number[];
   readonly garbage: RandomStream | undefined;
+  /** Bytes. Beyond them the disks may differ, by `resize --assume-clean`. */
+  equalBelow = Infinity;
 
   constructor(
     readonly world: World,

@@ -64,9 +64,12 @@ export class NodeDisk implements MetadataPlace {
     this.medium.stopHanging();
   }
 
+  /** As after `lvextend`, the new storage holds something else on each node. */
   grow(bytes: number): void {
-    this.formerSizes.unshift(this.medium.size);
-    this.medium.grow(bytes);
+    const { medium, node } = this;
+    this.formerSizes.unshift(medium.size);
+    medium.grow(bytes);
+    medium.write(medium.size - bytes, 512, new Uint8Array(512).fill(node.nodeId + 1), true);
   }
 
   /** The superblock on the medium, or what is wrong with it. */

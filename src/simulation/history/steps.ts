@@ -42,6 +42,8 @@ export const canInvalidate = (node: Node): boolean =>
 const resize = (assumeClean: boolean) => (node: Node, args: Arguments) => {
   const bytes = args.number(GROWTH);
   if (bytes > 0) for (const { disk } of args.cluster.nodes) disk.grow(bytes);
+  if (assumeClean)
+    args.cluster.equalBelow = Math.min(args.cluster.equalBelow, node.exports[0]?.size || Infinity);
   return ask(node, { command: 'resize', minor: 0, assumePeerHasSpace: false, assumeClean });
 };
 

@@ -21,6 +21,7 @@ function allOperations(cluster: ManagedCluster): string[] {
   const idle = cluster.nodes.filter((node) => node.isIdle && node.absence === undefined);
   return [
     ...possibleOperations(cluster).map(printStep),
+    ...idle.filter(({ diskIsUpToDate }) => diskIsUpToDate).map(({ letter }) => `resize ${letter}`),
     ...idle.filter(canReplaceDisk).map(({ letter }) => `replace ${letter}`),
     ...idle.flatMap((node) =>
       node.peers

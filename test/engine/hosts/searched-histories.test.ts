@@ -526,6 +526,8 @@ test.each([
     'two-disks-client-both',
     'load seed=49 writers=8 burst=16 later=6 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=1 blocks=32 sectors=40 scatter=0 scattered=1; crash b, until completion 1; power-off c, until change 4; up c, until completion 3; wait',
   ],
+  ['three-disks', 'resize c'],
+  ['three-disks-io-error', 'resize b, 500 ms; power-off a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
