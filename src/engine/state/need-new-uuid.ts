@@ -4,7 +4,7 @@
  * decides whether the UUID is then created.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { hasAccessibleData, isPromotion, shouldReplicate } from '../facts/derived';
+import { getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
 import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
@@ -22,21 +22,22 @@ const losesData = (from: DiskState, to: DiskState): boolean =>
 const isPrimary = (change: StateChange): boolean => change.new.role === Role.Primary;
 
 function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
+  const { peerDevice } = peer;
   const from = peer.old.pdsk;
   const to = peer.new.pdsk;
   if (peer.new.repl === ReplicationState.Ahead) {
     if (peer.old.repl !== ReplicationState.Ahead) return true;
     // The peer only confirms that it is Behind. Requesting a UUID would needlessly make the first write after the resync wait for a ping.
-    if (to === DiskState.Outdated && isKnownToBeOlder(peer.peerDevice)) return false;
+    if (to === DiskState.Outdated && isKnownToBeOlder(peerDevice)) return false;
   }
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
   const stopsGettingWrites =
-    shouldReplicate(peer.old) && !shouldReplicate(peer.new) && !isKnownToBeOlder(peer.peerDevice);
+    getsWrites(peerDevice, peer.old, node.old) && !getsWrites(peerDevice, peer.new, node.new) && !isKnownToBeOlder(peerDevice);
   if ((losesData(from, to) || stopsGettingWrites) && isPrimary(change) && hasData) return true;
   return (
     from === DiskState.DUnknown &&
     (to === DiskState.Diskless || to === DiskState.Failed || to === DiskState.Outdated) &&
-    peer.peerDevice.slot?.bitmapUuid === 0n &&
+    peerDevice.slot?.bitmapUuid === 0n &&
     isPrimary(change) &&
     node.new.disk === DiskState.UpToDate
   );

@@ -1,9 +1,8 @@
 /** A write goes to our disk and to the peers (engine.md 10.3). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { DP } from '../../../wire/packets';
-import { getsBitsOnly, isConnected, isSyncSource, shouldReplicate } from '../../facts/derived';
+import { getsBitsOnly, getsWrites, isConnected, isSyncSource } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';
-import { sameUuid } from '../../model/lineage';
 import { type PeerDevice, type Resource } from '../../model/objects';
 import { overlap } from '../../model/sector-range';
 import { type WriteRequest } from '../../model/write-request';
@@ -30,14 +29,6 @@ const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
   (now.repl >= ReplicationState.Established &&
     (now.pdsk === DiskState.Outdated || (now.pdsk === DiskState.Inconsistent && !now.replication)));
 
-/** The peer has returned with our exposed UUID and is about to report UpToDate: no UUID would show that it lacks this write. */
-const isAboutToServe = ({ now, device, uuids }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Established &&
-  (now.pdsk === DiskState.Consistent ||
-    (now.pdsk === DiskState.Outdated && device.now.disk === DiskState.Diskless)) &&
-  uuids !== undefined &&
-  sameUuid(uuids.currentUuid, device.exposedUuid);
-
 export function submit(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
@@ -48,7 +39,7 @@ export function submit(request: WriteRequest): void {
   for (const peerDevice of device.peerDevices) {
     const { connection } = peerDevice;
     if (!isConnected(connection)) continue;
-    if (shouldReplicate(peerDevice.now) || isAboutToServe(peerDevice)) sendToPeer(peerDevice, request);
+    if (getsWrites(peerDevice, peerDevice.now, device.now)) sendToPeer(peerDevice, request);
     else if (wantsOutOfSync(peerDevice)) tellOutOfSync(peerDevice, request);
     // A resync of another volume asks its source to wait for this position.
     if (
