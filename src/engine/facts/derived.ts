@@ -219,9 +219,14 @@ const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
 export const gainsDisk = (peer: PeerDeviceChange): boolean => !hasDisk(peer.old) && hasDisk(peer.new);
 
 /** A Primary also writes to a peer that has returned with its exposed UUID and is about to report UpToDate: no UUID would show a gap. */
-export const getsWrites = ({ device, uuids }: PeerDevice, peer: PeerDeviceState, { disk }: DeviceState): boolean =>
+export const getsWrites = (
+  { device, uuids }: PeerDevice,
+  peer: PeerDeviceState,
+  { disk }: DeviceState,
+): boolean =>
   shouldReplicate(peer) ||
   (peer.repl === ReplicationState.Established &&
-    (peer.pdsk === DiskState.Consistent || (peer.pdsk === DiskState.Outdated && disk === DiskState.Diskless)) &&
+    (peer.pdsk === DiskState.Consistent ||
+      (peer.pdsk === DiskState.Outdated && disk === DiskState.Diskless)) &&
     uuids !== undefined &&
     sameUuid(uuids.currentUuid, device.exposedUuid));

@@ -32,7 +32,9 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
   }
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
   const stopsGettingWrites =
-    getsWrites(peerDevice, peer.old, node.old) && !getsWrites(peerDevice, peer.new, node.new) && !isKnownToBeOlder(peerDevice);
+    getsWrites(peerDevice, peer.old, node.old) &&
+    !getsWrites(peerDevice, peer.new, node.new) &&
+    !isKnownToBeOlder(peerDevice);
   if ((losesData(from, to) || stopsGettingWrites) && isPrimary(change) && hasData) return true;
   return (
     from === DiskState.DUnknown &&

@@ -159,10 +159,14 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
   for (const peer of device.peerDevices) if (peer.refusedWrite !== undefined) peer.refusedWrite = 'completed';
 }
 
-/** A sync target may have finished its resync and stored our current UUID, with its P_NEG_ACK overtaking the report of that. */
+/**
+ * A disk that we do not see as UpToDate may have stored that it is, with our current UUID: it is Consistent, or its P_NEG_ACK has overtaken
+ * the report that it was resynced or raised.
+ */
 export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteRequest): void {
   const { device, now, peerNodeId } = peer;
-  if (now.pdsk === DiskState.Inconsistent && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {
+  const isBelowUpToDate = now.pdsk >= DiskState.Inconsistent && now.pdsk < DiskState.UpToDate;
+  if (isBelowUpToDate && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {
     device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
     device.newUuid.need();
   }
