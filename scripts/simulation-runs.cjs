@@ -40,10 +40,7 @@ const runs = process.env.UDRBD_RELEASE === undefined ? RUNS.map(inCi) : RUNS;
 function passes(options) {
   console.log(`== simulate ${options.join(' ')}`);
   // No row runs long enough to earn back the compiler's time for inlining.
-  return (
-    spawnSync(process.execPath, [program, ...options], { stdio: 'inherit' }).status ===
-    0
-  );
+  return spawnSync(process.execPath, [program, ...options], { stdio: 'inherit' }).status === 0;
 }
 
 const failed = runs.map(optionsOf).filter((options) => !passes(options));

@@ -12,7 +12,8 @@ export function drawFault(node: ManagedNode, random: RandomStream, kind: string)
   const { letter, cluster } = node;
   if (!node.alive || node.machine.isFrozen || node.peers.length === 0) return undefined;
   if (OF_LINKS.includes(kind)) {
-    const peer = random.pick(node.peers);
+    const primary = node.peers.find(({ isPrimary }) => isPrimary);
+    const peer = primary !== undefined && random.chance(0.5) ? primary : random.pick(node.peers);
     return cluster.isCut(node, peer) ? undefined : `${kind} ${letter} ${peer.letter}`;
   }
   if (kind === 'crash') return node.canCrash ? `crash ${letter}` : undefined;

@@ -2,7 +2,6 @@
  * One random history. Each draws a world of its own: how fast links and disks are, which faults it has, and what the application does.
  * It is played as it is drawn, since what can happen next depends on the cluster, and comes out as text that replays exactly.
  */
-import { type Load } from '../cluster/layout';
 import { parseHistory, parseStep, printStep } from '../history/parse-history';
 import { possibleRepairs } from '../managed/choices';
 import { type Finding } from '../managed/finding';
@@ -12,48 +11,14 @@ import { playStep, repairAll, withCluster } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { drawFault, FAULTS } from './draw-fault';
 import { drawOperation, OPERATIONS } from './draw-operation';
-import { drawVictim } from './draw-victim';
-import { type Move, PATTERNS, stepsOf } from './patterns';
-
-export interface Limits {
-  readonly faults: number;
-  readonly operations: number;
-}
+import { drawSettings } from './draw-settings';
+import { drawVictim, hasLastCopy } from './draw-victim';
+import { type Limits, type Move, patternsWithin, stepsOf } from './patterns';
 
 /** Log lines after which a step may come at once. */
 const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compare', 'Preparing', 'Committing']
   .concat('disk(', 'pdsk(', 'conn(', 'repl(', 'quorum(', 'role(')
   .concat('-> UpToDate', '-> Outdated', '-> Inconsistent', '-> Failed', '-> Connected');
-
-const drawLoad = (random: RandomStream): Load => ({
-  seed: random.between(1, 999),
-  writers: random.pick([1, 1, 2, 4, 8]),
-  burst: random.pick([0, 2, 6, 16, 40]),
-  later: random.pick([0, 2, 6]),
-  think: random.pick([0, 0, 1, 10, 100]),
-  eager: random.pick([0, 0.2, 1]),
-  flushes: random.pick([0.03, 0.15, 0.4, 1]),
-  fua: random.pick([0, 0, 0.1, 0.6]),
-  zeros: random.pick([0, 0, 0.2]),
-  reads: random.pick([0, 0.1, 0.4]),
-  overlaps: random.pick([0, 0, 1]),
-  blocks: random.pick([4, 32, 32]),
-  sectors: random.pick([0, 0, 12, 40]),
-  scatter: random.pick([0, 0, 0, 0, 0.3]),
-  scattered: random.chance(0.1) ? 1024 : 1,
-});
-
-function drawSettings(random: RandomStream, layout: readonly string[]): string[] {
-  // The node with the lower id begins a connect, so it matters which of the disks is Primary.
-  const primary = layout.includes('manager a') ? random.pick(['a', 'b']) : 'a';
-  const load = Object.entries(drawLoad(random)).map(([name, value]) => `${name}=${value}`);
-  return [
-    ...(primary === 'a' ? [] : [`manager ${primary}`]),
-    ...(random.chance(0.5) ? [`luck ${random.between(1, 99_999)}`] : []),
-    ...(random.chance(0.1) ? ['volumes 2'] : []),
-    ...(random.chance(0.7) ? [`load ${load.join(' ')}`] : []),
-  ];
-}
 
 class Drawing {
   /** Most milliseconds of a slow link and of a slow disk, and how many of them are slow. */
@@ -68,7 +33,7 @@ class Drawing {
   private readonly diligence: number;
   /** How often the application stops writing, or the service is stopped, before a step. */
   private readonly calm: number;
-  private readonly order: 'oldest' | 'primary-last' | 'any';
+  private readonly order: 'oldest' | 'newest-data-last' | 'any';
   private due: string[] = [];
 
   constructor(
@@ -76,13 +41,16 @@ class Drawing {
     private readonly random: RandomStream,
     private readonly lines: string[],
     private readonly left: { faults: number; operations: number },
+    isPlain: boolean,
   ) {
     const [link, disk] = [random.pick([0, 2, 10, 80]), random.pick([0, 2, 10, 100])];
-    this.speeds = { link, disk, share: random.pick([0.2, 0.5, 1]) };
+    this.speeds = isPlain
+      ? { link: 0, disk: 0, share: 0 }
+      : { link, disk, share: random.pick([0.2, 0.5, 1]) };
     this.hurry = random.pick([0.5, 0.85, 1]);
     this.calm = random.pick([0, 0, 0.1, 0.4]);
     this.diligence = random.pick([0.2, 0.35, 0.5]);
-    this.order = random.pick(['oldest', 'primary-last', 'any'] as const);
+    this.order = random.pick(['oldest', 'newest-data-last', 'newest-data-last', 'any'] as const);
     const some = <T>(all: readonly T[]): T[] =>
       Array.from({ length: random.between(2, 4) }, () => random.pick(all));
     this.faults = some(FAULTS);
@@ -90,17 +58,27 @@ class Drawing {
     this.pauses = some(this.kindsOfPauses());
   }
 
+  begin(): void {
+    for (const node of this.cluster.nodes) this.drawSpeeds(node, node.peers);
+    if (this.random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
+  }
+
   play(): void {
-    const { cluster, random } = this;
-    for (const node of cluster.nodes) this.drawSpeeds(node, node.peers);
-    if (random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
-    const fitting = PATTERNS.filter((one) => stepsOf(one) <= this.stepsLeft);
+    const { random } = this;
+    const fitting = patternsWithin(this.left);
     const pattern =
       fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.45) && random.pick(fitting);
     for (let turns = 10 * (this.stepsLeft + 4); turns > 0; turns--) {
-      if (pattern && this.stepsLeft >= stepsOf(pattern) && this.repairs().length === 0) this.follow(pattern);
-      else if (!this.anyStep(pattern !== false)) return;
+      const follows = pattern && this.stepsLeft >= stepsOf(pattern) && this.repairs().length === 0;
+      if (follows) this.follow(pattern);
+      if (!(follows && this.repairs().length > 0) && !this.anyStep(pattern !== false)) return;
     }
+  }
+
+  playOnly(pattern: readonly Move[]): void {
+    this.follow(pattern);
+    for (let left = this.repairs().length; left > 0 && this.repairs().length > 0; left--)
+      this.repair(this.nextOf(this.repairs()), '');
   }
 
   private get stepsLeft(): number {
@@ -133,13 +111,15 @@ class Drawing {
   }
 
   /**
-   * After the oldest repair, the node that has missed most meets the others without the one that has it all. With the Primary's last,
-   * the disks settle their differences behind its back.
+   * After the oldest repair, the node that has missed most meets the others without the one that has it all. While the Primary and
+   * the only disks with its last write stay away, the others settle their differences without them.
    */
   private nextOf(repairs: readonly string[]): string {
-    const primaries = this.cluster.nodes.filter((node) => node.isPrimary).map(({ letter }) => letter);
-    const ofOthers = repairs.filter((repair) => !repair.split(' ').some((word) => primaries.includes(word)));
-    const first = { oldest: repairs.slice(0, 1), 'primary-last': ofOthers, any: repairs }[this.order];
+    const newest = this.cluster.nodes
+      .filter((node) => node.isPrimary || hasLastCopy(node))
+      .map(({ letter }) => letter);
+    const ofOthers = repairs.filter((repair) => !repair.split(' ').some((word) => newest.includes(word)));
+    const first = { oldest: repairs.slice(0, 1), 'newest-data-last': ofOthers, any: repairs }[this.order];
     return this.random.pick(first.length > 0 ? first : repairs);
   }
 
@@ -150,7 +130,6 @@ class Drawing {
       if (move.verbs.length > 0) this.strike(move, pause);
       else if (oldest !== undefined) this.repair(oldest, pause);
     }
-    if (this.repairs().length === 0) this.anyStep(false);
   }
 
   private strike({ verbs, aims }: Move, pause: string): void {
@@ -266,21 +245,28 @@ class Drawing {
   }
 }
 
-/** `layout`: its settings. `lines` follow these, and have at most so many faults and operations. */
+/** `layout`: its settings. `lines` follow these, and have `drawn` faults and operations: within the limits, or only those of a pattern. */
 export function drawHistory(
   layout: readonly string[],
   seed: number,
   limits: Limits,
+  pattern?: readonly Move[],
 ): { readonly lines: readonly string[]; readonly findings: readonly Finding[]; readonly drawn: Limits } {
   const random = RandomStream.fromSeed(seed);
-  const lines = drawSettings(random, layout);
+  const isPlain = pattern !== undefined && random.chance(0.75);
+  const lines = drawSettings(random, layout, isPlain);
   const { managed } = parseHistory([...layout, ...lines].join(';'));
   if (managed === undefined) throw new Error('the search needs a layout with a manager');
-  const upTo = (most: number): number => (random.chance(0.7) ? most : random.between(0, most));
-  const drawn = { faults: upTo(limits.faults), operations: upTo(limits.operations) };
+  const upTo = (most: number): number => (pattern || random.chance(0.7) ? most : random.between(0, most));
+  const most = { faults: upTo(limits.faults), operations: upTo(limits.operations) };
+  const left = { ...most };
   const { findings } = withCluster(managed, (cluster) => {
-    new Drawing(cluster, random, lines, { ...drawn }).play();
+    const drawing = new Drawing(cluster, random, lines, left, isPlain);
+    drawing.begin();
+    if (pattern === undefined) drawing.play();
+    else drawing.playOnly(pattern);
     repairAll(cluster, parseHistory(lines.join(';')).steps.at(-1)?.pause === 'settle');
   });
+  const drawn = { faults: most.faults - left.faults, operations: most.operations - left.operations };
   return { lines, findings, drawn };
 }

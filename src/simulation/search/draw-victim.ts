@@ -25,6 +25,8 @@ const AIMS = {
   any: ({ nodes }) => nodes,
 } satisfies Record<string, (cluster: ManagedCluster) => readonly ManagedNode[]>;
 
+export const hasLastCopy = (node: ManagedNode): boolean => AIMS['last-copies'](node.cluster).includes(node);
+
 export type Aim = keyof typeof AIMS;
 export const ALL_AIMS: readonly Aim[] = ['ahead', 'last-copies', 'behind', 'primary', 'changed', 'any'];
 

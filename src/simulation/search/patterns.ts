@@ -1,6 +1,11 @@
 /** Orders of steps that put replicated data at risk, and that steps drawn one by one rarely have. The search draws all their details. */
 import { type Aim } from './draw-victim';
 
+export interface Limits {
+  readonly faults: number;
+  readonly operations: number;
+}
+
 export interface Move {
   /** Faults or operations. None: the oldest repair. */
   readonly verbs: readonly string[];
@@ -75,3 +80,6 @@ export const PATTERNS: readonly (readonly Move[])[] = [
 
 export const stepsOf = (pattern: readonly Move[]): number =>
   pattern.filter(({ verbs }) => verbs.length > 0).length;
+
+export const patternsWithin = ({ faults, operations }: Limits): (readonly Move[])[] =>
+  PATTERNS.filter((pattern) => stepsOf(pattern) <= faults + operations);

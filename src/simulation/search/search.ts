@@ -3,7 +3,8 @@ import { parseHistory } from '../history/parse-history';
 import { type Finding, worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
-import { drawHistory, type Limits } from './draw-history';
+import { drawHistory } from './draw-history';
+import { type Limits, type Move, patternsWithin } from './patterns';
 import { shortenHistory } from './shorten-history';
 
 /** Up to here a cluster has to heal by itself. Beyond, it only has to keep its data. */
@@ -30,21 +31,42 @@ export interface SearchOptions {
   /** The settings of each, by name. They take turns. */
   readonly layouts: ReadonlyMap<string, readonly string[]>;
   readonly seed: number;
-  /** Each history draws one of them. */
+  /** Each history draws one of them. The last are the widest. */
   readonly limits: readonly Limits[];
 }
 
+type NamedLayout = readonly [name: string, settings: readonly string[]];
+const isSmall = ([, settings]: NamedLayout): boolean => settings.includes('hosts 3');
+
 /** A history on three nodes takes a third of the time. Most findings have a diskless Primary. */
-const turnsOf = (settings: readonly string[]): number =>
-  (settings.includes('hosts 3') ? 4 : 1) * (settings.includes('manager a') ? 1 : 2);
+const turnsOf = (layout: NamedLayout): number =>
+  (isSmall(layout) ? 4 : 1) * (layout[1].includes('manager a') ? 1 : 2);
+
+/** A search begins with what finds most in the least time: so often, each pattern alone on each layout of three nodes. */
+const PATTERN_ROUNDS = 5;
+
+interface Plan {
+  readonly layout: NamedLayout | undefined;
+  readonly pattern?: readonly Move[] | undefined;
+}
+
+function planOf({ layouts, limits }: SearchOptions, index: number): Plan {
+  const small = [...layouts].filter(isSmall);
+  const patterns = patternsWithin(limits.at(-1) ?? HEALS_WITHIN);
+  const turn = Math.floor(index / small.length);
+  if (turn < PATTERN_ROUNDS * patterns.length)
+    return { layout: small[index % small.length], pattern: patterns[turn % patterns.length] };
+  const turns = [...layouts].flatMap((one) => Array.from({ length: turnsOf(one) }, () => one));
+  return { layout: turns[index % turns.length] };
+}
 
 /** History number `index` of a seed, if it has a finding. */
 export function searchOne(options: SearchOptions, index: number): Found | undefined {
-  const turns = [...options.layouts].flatMap((one) => Array.from({ length: turnsOf(one[1]) }, () => one));
-  const [layout, settings] = turns[index % turns.length] ?? ['', []];
+  const { layout: [layout, settings] = ['', []], pattern } = planOf(options, index);
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
-  const { lines, findings, drawn } = drawHistory(settings, seed, random.pick(options.limits));
+  const limits = (pattern && options.limits.at(-1)) ?? random.pick(options.limits);
+  const { lines, findings, drawn } = drawHistory(settings, seed, limits, pattern);
   const worst = worstOf(findings.filter((one) => !isCounted(one, drawn))) ?? worstOf(findings);
   return worst && { ...worst, layout, lines, isCounted: isCounted(worst, drawn) };
 }
