@@ -170,6 +170,34 @@ test('an option that runs otherwise than configured is noted', async () => {
   await untilWhy(0, /all is as it should be/);
 });
 
+test.each([
+  ['undoes it', [], false],
+  ['follows it with --keep', ['--keep', 'alpha'], true],
+])('a shrink that a host has missed is named, and the plan %s', async (_, flags, staysShrunk) => {
+  const sizes = (): Promise<readonly number[]> =>
+    Promise.all(
+      [0, 1, 2].map(async (index) =>
+        Number(/"size": (\d+)/.exec(await cluster.run(index, 'drbdsetup', 'status', '--json', 'r0'))?.[1]),
+      ),
+    );
+  const before = await sizes();
+  await drbdadm(2, 'down', 'r0');
+  await drbdadm(1, 'resize', '--size=8M', 'r0');
+  await drbdadm(2, 'up', 'r0');
+  const there = flat(await untilWhy(2, /missed a shrink on alpha.*missed a shrink on beta/));
+  expect(there).toMatch(/shrunk to 8192 KiB on alpha.*resize --size=8192K r0.*--assume-peer-has-space/);
+  expect(there).not.toMatch(/has room for/);
+  // Which side refuses first is a race.
+  await untilWhy(0, /(gamma missed a shrink|refused by gamma).*why --cluster/);
+  await cluster.ask(0, 'drbdadm', 'resize', 'r0');
+  expect(flat(await drbdadm(0, 'why', 'r0'))).not.toMatch(/connect all hosts/);
+  expect(flat(await drbdadm(0, 'why', '--cluster', 'r0'))).not.toMatch(/make the disk|has room for/);
+  await followPlans(...flags);
+  expect(await sizes()).toEqual(staysShrunk ? [8192, 8192, 8192] : before);
+  await drbdadm(0, 'adjust', 'r0');
+  await untilWell();
+});
+
 test('a resize without effect says why: a host is missing, or its disk is not larger', async () => {
   const resize = async (): Promise<string> => (await cluster.ask(0, 'drbdadm', 'resize', 'r0')).stderr;
   expect(await resize()).not.toMatch(/unchanged/);

@@ -17,6 +17,7 @@ import {
   Weight,
 } from './finding';
 import { isLater, lastLine, lastRequest, sinceDown } from './history';
+import { shrinkAccount } from './missed-shrink';
 import { clock, sizeText } from './quantities';
 import { connectionRefusalWords } from './refusal-words';
 import { CONNECTED, connectionRefusal } from './refusals';
@@ -128,12 +129,13 @@ function stepsAfter(
 
 function refused(subject: Case, connection: ConnectionSnapshot, refusal: ConnectionRefusal): Finding {
   const peer = peerName(connection);
-  const { title, words: cause } = connectionRefusalWords(refusal, subject.host, peer);
+  const shrink = shrinkAccount(subject, connection);
+  const { title, words: cause } = shrink ?? connectionRefusalWords(refusal, subject.host, peer);
   const words = refusal.kind === 'held-open' ? `${cause}. It is open in ${openerNames(subject)}` : cause;
   const common = {
     weight: Weight.Degraded,
     data: apart(subject, connection),
-    steps: stepsAfter(subject, connection, refusal),
+    steps: shrink?.steps ?? stepsAfter(subject, connection, refusal),
   };
   const since = (text: RegExp): number | undefined =>
     lastLine(subject.events, text, { peer: connection.name })?.at;

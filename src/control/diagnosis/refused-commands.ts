@@ -3,10 +3,11 @@ import { StateCode } from '../contract/codes';
 import { Role } from '../contract/states';
 import { drbdadm } from './commands';
 import { isOpen, openerNames } from './demote';
-import { type Case, type Finding, ofVolume, volumeName, Weight } from './finding';
+import { type Case, type Finding, isConnected, ofVolume, volumeName, Weight } from './finding';
 import { lastRequest } from './history';
+import { sizeLimitOf } from './missed-shrink';
 import { deviceRefusalWords } from './refusal-words';
-import { deviceRefusal } from './refusals';
+import { connectionRefusal, deviceRefusal } from './refusals';
 
 function heldOpen(subject: Case): readonly Finding[] {
   const { resource, events, openers = [] } = subject;
@@ -35,6 +36,11 @@ const notGrown = (subject: Case): readonly Finding[] =>
   subject.resource.devices.flatMap((device) => {
     const refusal = deviceRefusal(subject, device.volume);
     if (refusal?.kind !== 'resize-limited' && refusal?.kind !== 'meta-disk-too-small') return [];
+    // After a shrink, "connect all hosts first" helps only with a host that is merely away: one that is back is refused, or has followed.
+    const isAway = subject.resource.connections.some(
+      (one) => !isConnected(one) && connectionRefusal(subject, one) === undefined,
+    );
+    if (refusal.kind === 'resize-limited' && refusal.absent && sizeLimitOf(device) > 0 && !isAway) return [];
     const first =
       refusal.kind === 'meta-disk-too-small'
         ? 'make the meta-disk larger on all hosts: it needs 32 KiB per GiB and peer, and 1 MiB more. One with an index cannot grow'

@@ -17,6 +17,7 @@ import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
 import { acceptOlderData, initializeDisks, isCopying, lastResorts } from './last-resorts';
 import { restartSteps } from '../engine-defect';
 import { afterBadBlocks, unblockResync } from './after-bad-blocks';
+import { afterShrink } from './after-shrink';
 import { afterScrub, afterVerify } from './after-verify';
 
 export interface Wishes {
@@ -111,6 +112,9 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   const only = (steps: readonly PlanStep[]): ClusterPlan => ({ notes: [], steps });
   const hanging = hangingSteps(view);
   if (hanging.length > 0) return only(hanging);
+  // Sizes are compared before UUIDs, so not even a split brain can be resolved before they agree.
+  const shrink = afterShrink(view, isComplete ? keep : undefined);
+  if (shrink !== undefined) return shrink;
   if (view.hasDiverged) return divergencePlan(view, isComplete, keep);
   const harmless = harmlessSteps(view);
   if (harmless.length > 0 || !isComplete) return only(harmless);

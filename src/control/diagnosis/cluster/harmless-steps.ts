@@ -6,6 +6,7 @@ import { forgetStep, leftOverVoters, missingParts } from '../configuration-drift
 import { demoteStep, isOpen, openerNames } from '../demote';
 import { listed, volumeName, Weight } from '../finding';
 import { caseOf, type HostState, isStandby } from '../host-state';
+import { missedShrink } from '../missed-shrink';
 import { pacemakerFindings, releaseStep } from '../pacemaker-findings';
 import { connectionRefusalWords, deviceRefusalWords, diskRemedy } from '../refusal-words';
 import { keepsPrimaryOut, readerFindings, stopReadersStep } from '../readers';
@@ -179,7 +180,10 @@ export function closeReaders(view: ClusterView): readonly PlanStep[] {
 /** What a person has to change before these two can connect. */
 export function remedyBetween(one: HostState, other: HostState): string | undefined {
   const remedyOn = (host: HostState, peer: HostState): string | undefined => {
-    const refusal = refusalBetween(host, peer);
+    const [subject, refusal] = [caseOf(host), refusalBetween(host, peer)];
+    // The peer has grown again, or `afterShrink` would have made the plan.
+    if (subject !== undefined && missedShrink(subject, refusal) !== undefined)
+      return `remove the option size from the configuration of ${host.host}, if it is there`;
     return refusal && connectionRefusalWords(refusal, host.host, peer.host).first;
   };
   return remedyOn(one, other) ?? remedyOn(other, one);
