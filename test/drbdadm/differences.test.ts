@@ -60,6 +60,15 @@ test('outdate without disk asks the kernel only', async () => {
   });
 });
 
+test('outdate without disk says why it has failed', async () => {
+  const file = configured(`resource r0 { device minor 0; disk none; ${hosts} }`);
+  const drbdsetup = path.join(directory, 'drbdsetup');
+  fs.writeFileSync(drbdsetup, '#!/bin/sh\nexit 11\n', { mode: 0o755 });
+  const answer = await drbdadm('alpha', ['-c', file, '-s', drbdsetup, 'outdate', 'r0']);
+  expect(answer.exit).toBe(11);
+  expect(answer.stderr).toMatch(/outdate r0 0' terminated with exit code 11/);
+});
+
 test('addresses of 127.0.0.0/8 pass the IP check without being configured', async () => {
   const text = plain.replace('10.0.0.1', '127.77.0.1').replace('10.0.0.2', '127.77.0.2');
   const file = configured(text);

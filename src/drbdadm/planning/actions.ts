@@ -174,7 +174,8 @@ const outdate = withVolume((scope) => {
   const words = ['outdate', resource.name, String(minorOf(volume))];
   const first: BackEndCall = {
     ...drbdsetupCall({ words, resource: resource.name, announced: true }),
-    errors: 'hidden',
+    // Without a disk no drbdmeta follows that could say what went wrong.
+    errors: hasDisk(volume) ? 'hidden' : 'shown',
   };
   const second = hasDisk(volume)
     ? drbdmetaCall(scope.settings, resource, volume, 'outdate', { limit: 'short' })
