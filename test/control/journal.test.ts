@@ -47,3 +47,10 @@ test('what comes again and again is counted; the oldest go, sooner where there a
   journal.addLine('error', 'drbd r0 beta: last');
   expect(journal.of('r0', [])).toHaveLength(20);
 });
+
+test('a refused state change is kept as a refusal, and not as the change that was asked for', () => {
+  const journal = new Journal();
+  journal.addLine('error', 'drbd r0: State change failed: Device is diskless (-11)');
+  journal.addLine('info', 'drbd r0/0 drbd0: Failed: disk( Diskless -> Outdated ) [outdate]');
+  expect(journal.of('r0', [0])).toMatchObject([{ text: 'State change failed: Device is diskless (-11)' }]);
+});

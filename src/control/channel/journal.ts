@@ -19,6 +19,8 @@ const LONGEST_TEXT = 300;
 /** What begins a line: `drbd RES[/VOLUME drbdMINOR][ PEER]: `. */
 const PREFIX = /^drbd ([^\s/:]+)(?:\/(\d+) drbd\d+)?(?: (.+?))?: /;
 const CHANGE = /\( .* -> .* \)|^State change failed/;
+/** What a refused state change would have changed. */
+const NOT_DONE = /^Failed: /;
 
 /** Commands that change what runs; all others configure it. */
 const TOLD: ReadonlySet<ControlCommand> = new Set<ControlCommand>([
@@ -65,7 +67,7 @@ export class Journal {
       return;
     const match = PREFIX.exec(line);
     const text = line.slice(match?.[0].length);
-    if (match === null || (level === 'info' && !CHANGE.test(text))) return;
+    if (match === null || NOT_DONE.test(text) || (level === 'info' && !CHANGE.test(text))) return;
     const [, resource = '', volume, peer] = match;
     this.add(resource, {
       kind: 'line',
