@@ -132,7 +132,7 @@ class Drawing {
     }
   }
 
-  private strike({ verbs, aims }: Move, pause: string): void {
+  private strike({ verbs, aims, races }: Move, pause: string): void {
     const { cluster, random, left } = this;
     const kindOf = (verb: string): keyof Limits => (FAULTS.includes(verb) ? 'faults' : 'operations');
     const allowed = verbs.filter((verb) => left[kindOf(verb)] > 0);
@@ -141,7 +141,15 @@ class Drawing {
     const kind = kindOf(verb);
     left[kind]--;
     const action = kind === 'faults' ? drawFault(node, random, verb) : drawOperation(node, random, allowed);
-    if (action !== undefined) this.line(action + pause);
+    if (action === undefined) return;
+    if (races) this.prepareRace(node);
+    this.line(action + pause);
+  }
+
+  private prepareRace({ letter, peers }: ManagedNode): void {
+    const lag = `${this.between(1, 20)} ${this.random.pick(['data', 'data', 'control'])}`;
+    for (const peer of peers) this.line(`lag ${letter} ${peer.letter} ${lag},`);
+    if (this.random.chance(0.5)) this.line('write,');
   }
 
   private pauseUntil(then: Move['then']): string {

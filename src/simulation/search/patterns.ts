@@ -12,6 +12,8 @@ export interface Move {
   readonly aims: readonly Aim[];
   /** The next move comes within a few round trips, before a timeout has run out, during a resync or a handshake, or when the Primary has written. */
   readonly then: 'soon' | 'unnoticed' | 'meanwhile' | 'written';
+  /** The others learn of it on both streams. One of them is made late, and a write may just await its flush. */
+  readonly races?: true;
 }
 
 const RESTARTS = ['down', 'reload', 'crash'];
@@ -22,6 +24,11 @@ const OVERWRITES = ['invalidate', 'invalidate-remote', 'replace', 'resize', 'res
 const LEAVES = [...STOPS, 'isolate'];
 
 export const PATTERNS: readonly (readonly Move[])[] = [
+  // A disk fails amid writes, and one that has them goes away.
+  [
+    { verbs: ['fail', 'pull', 'refuse-writes'], aims: ['any'], then: 'soon', races: true },
+    { verbs: [...LEAVES, 'pull'], aims: ['ahead', 'last-copies'], then: 'written' },
+  ],
   // Two nodes go at once, and each may count on the other.
   [
     { verbs: RESTARTS, aims: ['primary', 'voters'], then: 'soon' },
@@ -54,7 +61,7 @@ export const PATTERNS: readonly (readonly Move[])[] = [
   ],
   // A write waits for one disk, and the Primary loses the other for a moment.
   [
-    { verbs: SILENCES, aims: ['primary'], then: 'unnoticed' },
+    { verbs: ['unplug', 'freeze'], aims: ['voters'], then: 'unnoticed' },
     { verbs: ['crash', 'reset', 'half-reset'], aims: ['ahead'], then: 'written' },
   ],
   // A node that has lost the Primary, and does not know, overwrites another.
