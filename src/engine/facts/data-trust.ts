@@ -28,17 +28,23 @@ export const currentUuidOf = (device: Device): bigint => device.backing?.superbl
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
   if (holdsOlderData(node, side) || missesOnePrimary(node.device.resource)) return false;
-  if (hasSeenNewerData(node, side)) return false;
-  return !node.peers.some((peer) => {
-    const { pdsk } = peer[side];
-    const { peerUuid, session } = peer.peerDevice;
-    const primary = peer.link[side].peerRole === Role.Primary;
-    const leaving = pdsk === DiskState.Detaching || pdsk === DiskState.Failed;
-    if (pdsk !== DiskState.Diskless && !(leaving && primary))
-      return primary && pdsk !== DiskState.UpToDate && isOther(node.device, session.primaryWorksOn);
-    return primary ? isOther(node.device, peerUuid) : mayBeOnMissingDisk(node, side, peerUuid);
-  });
+  if (hasSeenNewerData(node, side) || primaryUsesOtherData(node, side)) return false;
+  return !node.peers.some(
+    ({ peerDevice, link, [side]: { pdsk } }) =>
+      pdsk === DiskState.Diskless &&
+      link[side].peerRole !== Role.Primary &&
+      mayBeOnMissingDisk(node, side, peerDevice.peerUuid),
+  );
 }
+
+/** A Primary peer has no UpToDate disk, and exposes another UUID than our current one. */
+export const primaryUsesOtherData = ({ device, peers }: DeviceChange, side: Side): boolean =>
+  peers.some(
+    ({ peerDevice: { peerUuid, session }, link, [side]: { pdsk } }) =>
+      link[side].peerRole === Role.Primary &&
+      pdsk !== DiskState.UpToDate &&
+      isOther(device, isDetached(pdsk) ? peerUuid : session.primaryWorksOn),
+  );
 const isOther = (device: Device, uuid: bigint): boolean =>
   uuid !== 0n && !sameUuid(uuid, currentUuidOf(device));
 

@@ -1,6 +1,6 @@
 /** The one place where our disk becomes UpToDate, on evidence that it holds every completed write. Lint and an invariant enforce that. */
 import { DiskState } from '../../control/contract/states';
-import { mayBeUpToDate, mayReturnToUpToDate } from '../facts/data-trust';
+import { mayBeUpToDate, mayReturnToUpToDate, primaryUsesOtherData } from '../facts/data-trust';
 import { missesOnePrimary } from '../facts/far-primaries';
 import { type Device } from '../model/objects';
 import { type DeviceChange, openChange } from '../model/state-change';
@@ -14,8 +14,8 @@ const EVIDENCE = {
   operator: () => true,
   /** A resync from a stable UpToDate source has ended without errors. */
   resync: seesAllPrimaries,
-  /** The attach handshake with UpToDate peers found nothing to resync. */
-  attach: seesAllPrimaries,
+  /** The attach handshake with UpToDate peers found nothing to resync. They may have answered before a Primary's new UUID came. */
+  attach: (node: DeviceChange) => seesAllPrimaries(node) && !primaryUsesOtherData(node, 'new'),
   /** A diskless Primary exposes our current UUID; or the last Primary does, and all other disks have it too. */
   'diskless-primary': allowsReturn,
   /** An UpToDate peer has our current UUID, and there is nothing to resync. */

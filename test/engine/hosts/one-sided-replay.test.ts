@@ -97,6 +97,10 @@ const chosenByPeer: Allowed = {
   why: 'what a verify has found is in the bitmap only of the node that ran invalidate',
   packet: /^[KU] 1 P_COMPRESSED_BITMAP v0 encoding=(50 code=3|98 code=7) bytes/,
 };
+const markedJoin: Allowed = {
+  why: 'a Primary skips a position of its write stream when a disk joins it',
+  packet: /^[KU] 1 P_DAGTAG v-1 dagtag=(103[23]|12[89]|130)$/,
+};
 
 interface Run {
   readonly run: string;
@@ -138,7 +142,7 @@ const runs: readonly Run[] = [
   { run: '05-checksum-resync-thin', node: 'b', least: 882, of: 885, inOrder: 870 },
   { run: '06-split-brain', node: 'a', least: 97, of: 97, inOrder: 85 },
   { run: '06-split-brain', node: 'b', least: 91, of: 91, inOrder: 82 },
-  { run: '07-three-nodes', node: 'a', least: 209, of: 213, inOrder: 202 },
+  { run: '07-three-nodes', node: 'a', least: 208, of: 213, inOrder: 201, allowed: [markedJoin] },
   {
     run: '07-three-nodes',
     node: 'b',
@@ -166,10 +170,10 @@ const runs: readonly Run[] = [
   {
     run: '08-three-nodes-primary-lost',
     node: 'b',
-    least: 107,
+    least: 105,
     of: 111,
-    inOrder: 97,
-    allowed: [toldLater, reconcileAtReconnect, brokenConnects, quorumMark],
+    inOrder: 95,
+    allowed: [toldLater, reconcileAtReconnect, brokenConnects, quorumMark, markedJoin],
   },
   {
     run: '08-three-nodes-primary-lost',

@@ -536,6 +536,14 @@ test.each([
     'three-disks-io-error',
     'manager b; load seed=370 writers=4 burst=40 later=2 think=1 eager=1 flushes=0.03 fua=0.6 zeros=0 reads=0.1 overlaps=0 blocks=32 sectors=12 scatter=0 scattered=1; slow-disk a 7.3,; lag a b 6.8 control,; lag a c 0.75,; slow-disk b 7.7,; lag b a 0.61,; lag b c 1.6 data,; slow-disk c 6.5,; lag c a 1.6 data,; jitter c a 0.96,; lag c b 2.5 data,; unplug b c, 6.7 ms; crash b, 6000 ms; pull c, 12 ms; wait',
   ],
+  [
+    'tiebreaker',
+    'manager b; luck 9072; slow-disk a 34,; hold b c, 200 ms; invalidate-remote b a; heal b c,; wait, until disk-operation 24; wait, 0.057 ms; busy; busy, until disk-operation 8; stop-service; start-service, 6.8 ms; busy, 230 ms; busy; write; stop-service; start-service; stop-service, 140 ms; start-service',
+  ],
+  [
+    'four-disks-client-linstor',
+    'load burst=0; slow-disk a 1.9,; lag b c 1.8,; lag c e 1.7 control,; jitter c e 1.8,; lag e d 0.21,; hang c; force-detach c, until disk-operation 23; mend c,; slow-disk c 1.6,',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
