@@ -1,12 +1,15 @@
 /** The one place where our disk becomes UpToDate, on evidence that it holds every completed write. Lint and an invariant enforce that. */
 import { DiskState } from '../../control/contract/states';
-import { mayBeUpToDate, mayReturnToUpToDate, primaryUsesOtherData } from '../facts/data-trust';
+import { isUnknownTo, mayBeUpToDate, mayReturnToUpToDate, primaryUsesOtherData } from '../facts/data-trust';
 import { missesOnePrimary } from '../facts/far-primaries';
 import { type Device } from '../model/objects';
 import { type DeviceChange, openChange } from '../model/state-change';
 
 const allowsReturn = (node: DeviceChange): boolean => mayReturnToUpToDate(node, 'new');
 const seesAllPrimaries = ({ device }: DeviceChange): boolean => !missesOnePrimary(device.resource);
+/** That diskless node may have been Primary until a moment ago. */
+const missesExposedUuid = ({ device, peers }: DeviceChange): boolean =>
+  peers.some((peer) => peer.new.pdsk === DiskState.Diskless && isUnknownTo(device, peer.peerDevice.peerUuid));
 
 /** Each kind of evidence, and what it still requires. */
 const EVIDENCE = {
@@ -15,7 +18,8 @@ const EVIDENCE = {
   /** A resync from a stable UpToDate source has ended without errors. */
   resync: seesAllPrimaries,
   /** The attach handshake with UpToDate peers found nothing to resync. They may have answered before a Primary's new UUID came. */
-  attach: (node: DeviceChange) => seesAllPrimaries(node) && !primaryUsesOtherData(node, 'new'),
+  attach: (node: DeviceChange) =>
+    seesAllPrimaries(node) && !primaryUsesOtherData(node, 'new') && !missesExposedUuid(node),
   /** A diskless Primary exposes our current UUID; or the last Primary does, and all other disks have it too. */
   'diskless-primary': allowsReturn,
   /** An UpToDate peer has our current UUID, and there is nothing to resync. */

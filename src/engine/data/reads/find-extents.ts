@@ -4,7 +4,7 @@ import { type Extent } from '../../application-io';
 import { logicalBlockSize } from '../../facts/device-limits';
 import { type Device } from '../../model/objects';
 import { awaitReadLease, holdsReadLease } from './read-lease';
-import { copiesMayDiffer, readNeedsUuid } from './settle-read';
+import { awaitsFormerPrimary, copiesMayDiffer, readNeedsUuid } from './settle-read';
 
 /**
  * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: with quorum and
@@ -29,6 +29,7 @@ export function findExtents(
     device.now.disk === DiskState.UpToDate &&
     device.now.haveQuorum &&
     !readNeedsUuid(device) &&
+    !awaitsFormerPrimary(device, range) &&
     !copiesMayDiffer(device, range);
   const unknown = (): void => done([{ length: end - offset, isHole: false }]);
   if (backing === undefined || !isUsable()) return device.resource.soon(unknown);

@@ -1,9 +1,8 @@
 /** Reads of the application, from the local disk or from a peer (engine.md 10.10). */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected, isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
-import { IntervalKind } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
@@ -17,7 +16,7 @@ import { RangeWatch, readPeerCopies } from './copies';
 import { handleReadError } from './read-errors';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
-import { copiesMayDiffer, differing, readAndSettle, readNeedsUuid } from './settle-read';
+import { awaitsFormerPrimary, copiesMayDiffer, differing, readAndSettle, readNeedsUuid } from './settle-read';
 
 /** Milliseconds between two tries, and the longest wait for a peer that refuses reads to report its new state. */
 const PAUSE = 100;
@@ -30,16 +29,11 @@ export function startRead(request: ReadRequest): void {
   else if (device.io.flushFails !== undefined) answer(request, Errno.EIO);
   else if (!holdsReadLease(device, request.began)) waitForLease(request);
   else if (readNeedsUuid(device)) awaitNewUuid(request);
-  else if (awaitsFormerPrimary(request))
+  else if (awaitsFormerPrimary(device, request))
     device.io.conflicts.push({ retryAfterConflict: () => startRead(request) });
   else if (copiesMayDiffer(device, request)) compareCopies(request);
   else submitRead(request);
 }
-
-/** A node that was demoted by force has not waited for its writes, and one of them is still on its way to these sectors of our disk. */
-const awaitsFormerPrimary = ({ device, sector, sectors }: ReadRequest): boolean =>
-  device.io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined &&
-  device.resource.connections.every(({ now }) => now.peerRole !== Role.Primary);
 
 function awaitNewUuid(request: ReadRequest): void {
   awaitAdmission(request);

@@ -37,6 +37,11 @@ export const readNeedsUuid = (device: Device): boolean =>
       (!device.hasWritten || hasLostWrites(peer) || outOfSyncBits(peer) > 0),
   );
 
+/** A node that was demoted by force has not waited for its writes, and one of them is still on its way to these sectors of our disk. */
+export const awaitsFormerPrimary = ({ io, resource }: Device, { sector, sectors }: SectorRange): boolean =>
+  io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined &&
+  resource.connections.every(({ now }) => now.peerRole !== Role.Primary);
+
 /** A report with STABLE is from before our promotion. */
 const DOUBTS = UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY;
 
