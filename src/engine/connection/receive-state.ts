@@ -17,7 +17,7 @@ import { verifyTargetOf } from '../data/verify/verify-run';
 import { withholdsVote } from '../facts/vote';
 import { asDiskState, asRole } from '../model/change-words';
 import { takeStaged } from '../twopc/remote-edit';
-import { noteDiskSeen, storeVote } from '../uuid/store-vote';
+import { followTakenBackUuid, noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed, isStale } from '../facts/data-trust';
 import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import {
@@ -106,6 +106,8 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
+  if (connecting && announced.role === Role.Primary && announced.disk === DiskState.Diskless)
+    followTakenBackUuid(peerDevice);
   // In a new resource no vote is stored yet, and the first UpToDate disk is the one that the operator has chosen.
   const mayBeBehind = !connecting && peerDevice.device.vote.uuid !== 0n;
   const improves = mayBeBehind && state.disk >= DiskState.Consistent && state.disk > peerDevice.reportedDisk;

@@ -38,6 +38,8 @@ export class KnownPeerUuids {
   unstoredUuid: { readonly assumed: bigint; readonly stored: bigint } | undefined;
   /** The UUID of writes that the peer had acknowledged, but not flushed, when it was lost; 0: there were none. */
   unflushedUuid = 0n;
+  /** What the peer had reported before its last P_CURRENT_UUID named another UUID; 0 = nothing. */
+  formerExposedUuid = 0n;
   /** The UUID that we were resyncing the peer to when the connection was lost; else 0. */
   mayHaveReached = 0n;
   /** Our current UUID when it was decided that we are the peer's sync target, and when that resync began. */

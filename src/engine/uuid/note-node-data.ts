@@ -132,6 +132,10 @@ export function noteAttached(device: Device, superblock: Superblock09): void {
     if (isUnknownTo(device, uuid)) device.known.followedUuid = uuid;
 }
 
+export function forgetFollowedUuid({ known }: Device, uuid: bigint): void {
+  if (sameUuid(known.followedUuid, uuid)) known.followedUuid = 0n;
+}
+
 export function noteDetached(device: Device, currentUuid: bigint): void {
   device.known.lastDiskUuid = currentUuid;
 }

@@ -89,6 +89,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   const before = peerDevice.uuids;
   const movedOn = before !== undefined && hasMovedOn(peerDevice, before, uuid);
 
+  if (!reportsUuid(peerDevice, uuid)) peerDevice.known.formerExposedUuid = peerDevice.peerUuid;
   noteNode(peerDevice);
   noteExposedByPeer(peerDevice, uuid);
   storeVote(device);

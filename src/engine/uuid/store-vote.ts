@@ -1,20 +1,41 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { afterDeferred } from '../state/transaction';
+import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { doubtsAbsence, holdsStaleVote, knowsVote, ownDiskKnowsVote, uuidToVoteFor } from '../facts/vote';
+import { reportsUuid, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
+import { forgetFollowedUuid } from './note-node-data';
 
 /** Writes, confirmations of a new current UUID and replies in two-phase commits wait until the vote is stored. */
 export function storeVote(device: Device): void {
-  const { resource, vote } = device;
+  const { resource } = device;
   if (!resource.usesQuorum) return;
   for (const peer of device.peerDevices.filter(holdsStaleVote))
     afterDeferred(resource, () => {
       if (holdsStaleVote(peer))
         resource.host.actions.failConnection(peer.connection, ConnectionState.NetworkFailure);
     });
-  vote.set(uuidToVoteFor(device), doubtsAbsence(device), () => {
+  store(device, uuidToVoteFor(device));
+}
+
+/**
+ * A diskless Primary connects. If it exposed the UUID of our vote and now exposes that of our disk, it has taken its UUID back, and no write
+ * has completed under it. The vote would not become void otherwise: we would wait to see that Primary's disk, which is too old to attach.
+ */
+export function followTakenBackUuid(peer: PeerDevice): void {
+  const { device, known } = peer;
+  const isOurs = device.backing !== undefined && reportsUuid(peer, currentUuidOf(device));
+  if (!isOurs || !isUnknownTo(device, device.vote.uuid)) return;
+  if (!sameUuid(known.formerExposedUuid, device.vote.uuid)) return;
+  forgetFollowedUuid(device, device.vote.uuid);
+  store(device, currentUuidOf(device));
+}
+
+function store(device: Device, uuid: bigint): void {
+  const { resource, vote } = device;
+  vote.set(uuid, doubtsAbsence(device), () => {
     if (device.unregistered) return;
     resource.host.actions.newCurrentUuidSettled(device);
     if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);

@@ -544,6 +544,7 @@ test.each([
     'four-disks-client-linstor',
     'load burst=0; slow-disk a 1.9,; lag b c 1.8,; lag c e 1.7 control,; jitter c e 1.8,; lag e d 0.21,; hang c; force-detach c, until disk-operation 23; mend c,; slow-disk c 1.6,',
   ],
+  ['two-disks-client-linstor', 'detach a, until change 5; kill c,; attach a, until change 5; fail b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
