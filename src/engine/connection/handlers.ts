@@ -1,6 +1,6 @@
 /** The handlers of the packets for handshake, transactions and pings. The data path has its own. */
 import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { type PacketName } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -94,6 +94,13 @@ function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>): Handle
   return 'ok';
 }
 
+/** A report that changes no state of ours may still show that the peer has not begun our resync. */
+function onState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
+  const result = receiveState(peerDevice, packet);
+  if (peerDevice.now.repl > ReplicationState.Established) reconcile(peerDevice.device);
+  return result;
+}
+
 function onCurrentUuid(peerDevice: PeerDevice, packet: PacketOf<'P_CURRENT_UUID'>): void {
   receiveCurrentUuid(peerDevice, packet.uuid, packet.weakNodes);
   refreshDerivedState(peerDevice.resource, 'receive-current-uuid');
@@ -126,7 +133,7 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_PEER_DAGTAG', onPeerDagtag),
   onConnection('P_STATE', (connection, packet) => {
     const peerDevice = connection.peerDevice(packet.volume);
-    return peerDevice === undefined ? receiveRole(connection, packet) : receiveState(peerDevice, packet);
+    return peerDevice === undefined ? receiveRole(connection, packet) : onState(peerDevice, packet);
   }),
 ];
 const volumeHandlers: readonly [PacketName, VolumeHandler][] = [

@@ -545,6 +545,10 @@ test.each([
     'load burst=0; slow-disk a 1.9,; lag b c 1.8,; lag c e 1.7 control,; jitter c e 1.8,; lag e d 0.21,; hang c; force-detach c, until disk-operation 23; mend c,; slow-disk c 1.6,',
   ],
   ['two-disks-client-linstor', 'detach a, until change 5; kill c,; attach a, until change 5; fail b'],
+  [
+    'three-disks',
+    'manager b; volumes 2; load sectors=40; lag a b 11,; lag b c 15 data,; lag c a 66 data,; wait; remove a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
