@@ -2,8 +2,9 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
-import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
+import { NO_NODES, nodesIn, nodesOf } from '../node-mask';
 import { missesOnePrimary } from './far-primaries';
 
 /** The disk is detached, or will be as soon as its last request has finished. */
@@ -55,10 +56,15 @@ export const hasSeenNewerData = (node: DeviceChange, side: Side): boolean =>
 
 const mayBeOnMissingDisk = ({ device, peers }: DeviceChange, side: Side, uuid: bigint): boolean =>
   isUnknownTo(device, uuid) &&
-  peers.some(
-    ({ peerDevice, [side]: { repl, pdsk } }) =>
-      wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
-  );
+  (deletedDisks(device.resource).length > 0 ||
+    peers.some(
+      ({ peerDevice, [side]: { repl, pdsk } }) =>
+        wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
+    ));
+
+/** Under quorum, a disk that `del-peer` has removed counts as missing until `forget-peer`. */
+export const deletedDisks = ({ usesQuorum, leftDisks, connections }: Resource): number[] =>
+  usesQuorum && leftDisks !== NO_NODES ? nodesIn(leftDisks & ~nodesOf(connections)) : [];
 
 /** This disk has never had `uuid`. A UUID that we created and withdrew unused stands for the same data, so it counts as known. */
 export function isUnknownTo({ backing, known }: Device, uuid: bigint): boolean {

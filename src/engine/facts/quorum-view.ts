@@ -12,9 +12,9 @@ import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
-import { hasNewerUuidThan, isDetached } from './data-trust';
+import { deletedDisks, hasNewerUuidThan, isDetached } from './data-trust';
 import { mayHaveBecomeUpToDate } from './absent-disk';
-import { decideQuorum, type QuorumDecision, type QuorumPeer } from './quorum';
+import { decideQuorum, NO_PEER_WITH_QUORUM, type QuorumDecision, type QuorumPeer } from './quorum';
 import { equivalentUuids } from './unused-uuid';
 
 export const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
@@ -83,6 +83,13 @@ function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: Pe
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }
 
+const peersWithoutMetadata = (node: DeviceChange, side: Side, lost: NodeMask): QuorumPeer[] => [
+  ...node.peers.map((peer) => asSeenByClient(node, configuredPeer(peer, side, 0, lost), peer)),
+  ...deletedDisks(node.device.resource).map((id) =>
+    unconfiguredPeer(node.device, PeerFlag.HAVE_BITMAP, id, NO_NODES),
+  ),
+];
+
 /** The peer's disk has a later UUID than this Primary has ever exposed: it votes for the nodes with newer data. */
 const hasOvertakenPrimary = (peer: PeerDevice): boolean =>
   peer.resource.isPrimary &&
@@ -116,10 +123,7 @@ export function computeQuorum(
     quorumNow: hadQuorum,
     countedDisks: device.now.countedDisks,
     hadTiebreaker: device.now.byTiebreaker,
-    peers:
-      disk > DiskState.Attaching
-        ? peersByMetadata(node, side, lost)
-        : node.peers.map((peer) => asSeenByClient(node, configuredPeer(peer, side, 0, lost), peer)),
+    peers: (disk > DiskState.Attaching ? peersByMetadata : peersWithoutMetadata)(node, side, lost),
   });
 }
 
@@ -147,13 +151,17 @@ export function hasCopiesWithout(peer: PeerDevice, loses: 'node' | 'disk'): bool
   return hasCopies(resource.options.quorumMinimumRedundancy, left);
 }
 
-/** A diskless node has quorum by a peer, which may count a disk that this node does not reach. A promotion outdates that disk. */
-export function tooFewCopiesInReach(resource: Resource, reachable: NodeMask): string | undefined {
+/**
+ * Why a diskless node with quorum may not be promoted. It counts the disks of its drbd.conf, and only a disk's meta-data name all that
+ * vote. A peer with quorum, in turn, may count a disk that this node does not reach, and which the promotion outdates.
+ */
+export function whyNoDisklessPromotion(resource: Resource, reachable: NodeMask): string | undefined {
   if (!resource.usesQuorum) return undefined;
   for (const device of resource.devices.filter(({ now }) => isDetached(now.disk))) {
     const disks = device.peerDevices.filter(
       (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),
     );
+    if (!disks.some(({ session }) => session.peerQuorate)) return NO_PEER_WITH_QUORUM;
     const { voters, present, copies } = tally([ownVote(device), ...disks.map(voteOf)]);
     const needed = votesNeeded(resource.options.quorumMinimumRedundancy, voters);
     if (copies < needed && present < voters)

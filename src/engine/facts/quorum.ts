@@ -169,8 +169,10 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   };
 }
 
+export const NO_PEER_WITH_QUORUM = 'no UpToDate peer with quorum';
+
 function refusalText(input: QuorumInput, { voters, present, copies }: Tally, minimumAt: number): string {
-  if (input.disk <= DiskState.Attaching) return 'no UpToDate peer with quorum';
+  if (input.disk <= DiskState.Attaching) return NO_PEER_WITH_QUORUM;
   const quorumAt = votesNeeded(input.quorum, voters);
   if (present < quorumAt) return `${present} of ${voters} nodes visible, need ${quorumAt} for quorum`;
   if (copies >= minimumAt) return '';

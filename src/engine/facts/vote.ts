@@ -8,7 +8,7 @@ import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
 import { hasNode } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { currentUuidOf, hasNewerUuidThan, isStale } from './data-trust';
+import { currentUuidOf, deletedDisks, hasNewerUuidThan, isStale } from './data-trust';
 import { hasOwnData, servesData } from './node-data';
 import { isOrBecomesSyncTarget } from './derived';
 
@@ -29,9 +29,10 @@ export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
 
 /** No disk knows the UUID of the vote: there is no vote, the disks were restored or recreated, or nothing was written under that UUID. */
 function isVoteVoid(device: Device, seen = device.vote.seenSince): boolean {
-  const { options, now, vote, peerDevices } = device;
+  const { options, now, vote, peerDevices, resource } = device;
   const isSeen =
-    options.intentionalDiskless || (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device));
+    options.intentionalDiskless ||
+    (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device) && deletedDisks(resource).length === 0);
   const lacksIt = ({ peerNodeId, now: { repl, pdsk } }: PeerDevice): boolean =>
     hasNode(vote.unknownTo, peerNodeId) &&
     ((repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent) || hasNode(seen, peerNodeId));

@@ -88,6 +88,8 @@ export const managedSteps: Steps<ManagedCluster> = {
     disconnect: (node, args) => node.canCrash && node.ask(disconnectRequest(args.host())),
     'del-peer': (node, args) =>
       node.canCrash && node.ask({ command: 'del-peer', ...toPeer(args.host()), force: false }),
+    'forget-peer': (node, args) =>
+      node.isIdle && node.ask({ command: 'forget-peer', ...toPeer(args.host()) }),
     down: ifIdle(down),
     adjust: ifIdle(adjust),
     remove: ifIdle(remove),

@@ -549,6 +549,26 @@ test.each([
     'three-disks',
     'manager b; volumes 2; load sectors=40; lag a b 11,; lag b c 15 data,; lag c a 66 data,; wait; remove a',
   ],
+  [
+    'two-disks-client-linstor',
+    'isolate b; power-off c,; power-off a, 1000 ms; heal; up c, 1000 ms; del-peer c a, 30000 ms; adjust c',
+  ],
+  [
+    'three-disks-client-linstor',
+    'isolate a; power-off d,; power-off b,; power-off c, 100 ms; heal; up d, 1000 ms; del-peer d b, 100 ms; del-peer d c, 30000 ms; adjust d',
+  ],
+  [
+    'three-disks-linstor',
+    'fail b; isolate c; power-off a,; power-off b, 100 ms; heal; mend b,; up b, 1000 ms; del-peer b a, 30000 ms; adjust b',
+  ],
+  [
+    'three-disks-client-linstor',
+    'cut d b,; cut d c,; cut a b,; cut a c, 30000 ms; del-peer d b, 100 ms; del-peer d c, 30000 ms; adjust d',
+  ],
+  [
+    'two-disks-client-linstor',
+    'isolate b; power-off c,; power-off a, 1000 ms; heal; up c, 1000 ms; del-peer c a, 100 ms; forget-peer c a, 30000 ms; adjust c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
