@@ -300,7 +300,7 @@ export interface SharedMemory {
  * failed disk and a restart.
  */
 export interface StoredVotes {
-  /** 0: there is none, or it cannot be read. It does not wait for storage. */
+  /** 0: there is none. It does not wait for storage. */
   recall(resource: string, volume: number): bigint;
   /**
    * 0 removes it. `done` is an input of its own: the UUID is durable, or it could not be stored within a moment. Stores of one volume

@@ -69,7 +69,7 @@ test('every name of a resource has files of its own, inside the folder', async (
 });
 
 test.each(['', '{"resource":"r0","volume":0,"minor":7,"uuid":"12', 'null', '\0'.repeat(70_000)])(
-  'a damaged file is no vote, and the next one replaces it (%#)',
+  'a damaged file is known as such, and the next vote replaces it (%#)',
   async (text) => {
     await put(await started(), vote('r1', 8n));
     fs.writeFileSync(path.join(folder, 'r0.0.vote'), text);
@@ -77,16 +77,25 @@ test.each(['', '{"resource":"r0","volume":0,"minor":7,"uuid":"12', 'null', '\0'.
     expect([store.get('r0', 0), store.get('r1', 0)?.uuid]).toEqual([undefined, 8n]);
     expect(store.problemOf('r0', 0)).toBe(`${folder}/r0.0.vote is damaged`);
     expect(store.problemOf('r1', 0)).toBeUndefined();
+    expect(['r0', 'r1', 'r2'].map((name) => store.isDamaged(name, 0))).toEqual([true, false, false]);
     await put(store, vote('r0', 4n));
     expect(store.problemOf('r0', 0)).toBeUndefined();
     expect(await uuidAfterRestart('r0')).toBe(4n);
   },
 );
 
-test('a full folder loses the old vote, is logged once, and gets the new one when there is space', async () => {
+test('a full folder stores a vote over the one before, also over a longer one', async () => {
+  await put(await started(), { ...vote('r0', 2n), releasedAt: Date.now() });
+  await put(await started({ replace: () => Promise.reject({ code: 'ENOSPC' }) }), vote('r0', 4n));
+  expect(await uuidAfterRestart('r0')).toBe(4n);
+  expect(warnings).toEqual([]);
+});
+
+test('a folder that refuses that too loses the old vote, is logged once, and gets the new one when there is space', async () => {
   await put(await started(), vote('r0', 2n));
   let isFull = true;
   const store = await started({
+    overwrite: () => Promise.reject({ code: 'ENOSPC' }),
     replace: (name, text) =>
       isFull ? Promise.reject({ code: 'ENOSPC' }) : voteFolder(folder).replace(name, text),
   });

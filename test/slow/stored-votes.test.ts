@@ -92,6 +92,37 @@ test(
 );
 
 test(
+  'a damaged vote helps no older disk to quorum, and holds up no cluster that is whole',
+  async () => {
+    const damage = (host: string): void => fs.writeFileSync(`${votesOf(host)}/r0.0.vote`, '{"resource":"r');
+    await up('--hosts', '3');
+    await on('alpha', `drbdadm primary r0; ${io('write', 1)}`);
+    await user.must('power-off', 'gamma');
+    await on('alpha', `timeout 60 ${io('write', 2)}`);
+    await user.must('power-off', 'beta');
+    await user.must('power-off', 'alpha');
+    damage('beta');
+    await user.must('disk', 'beta', 'fail-reads');
+    await user.must('start', 'gamma');
+    expect((await user.lab('start', 'beta')).code).not.toBe(0);
+    await on('beta', 'drbdadm adjust --skip-disk r0');
+    await untilWhy('beta', /gamma answers, but the connection is refused/);
+
+    await user.must('disk', 'beta', 'mend');
+    await on('beta', 'drbdadm adjust r0');
+    await user.must('start', 'alpha');
+    await user.until('connection=Connected', 'disk=UpToDate');
+    for (const host of ALL) await user.must('power-off', host);
+    ALL.forEach(damage);
+    for (const host of ALL) await user.must('start', host);
+    await user.until('connection=Connected', 'disk=UpToDate');
+    await on('gamma', asPrimary(io('read', 2)));
+    expect(await why('gamma')).not.toMatch(/vote/);
+  },
+  LIMIT,
+);
+
+test(
   'votes hold up neither a rollback of all disks, nor a resource that is made anew, and follow a new name',
   async () => {
     await up('--hosts', '2', '--clients', '1');

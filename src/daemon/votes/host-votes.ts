@@ -20,6 +20,9 @@ const KEPT_FOR = 24 * 3_600_000;
 /** Milliseconds. A daemon that has just started leaves time for its resources to come up. */
 const SWEEP_EVERY = 3_600_000;
 
+/** Stands for the vote in a damaged file. No disk has it, so the node waits until it has met every disk, or one with quorum. */
+const UNKNOWN_UUID = 0xffff_ffff_ffff_fffen;
+
 /** With its lowest bit set, a vote also corrects the disk's meta-data, and so is more than the disk knows. */
 const hasNoOlderDisk = (vote: Vote, { disk, info, statistics }: DeviceSnapshot): boolean =>
   disk === undefined
@@ -51,6 +54,7 @@ export class HostVotes implements StoredVotes {
     return this.votes.load();
   }
   recall(resource: string, volume: number): bigint {
+    if (this.votes.isDamaged(resource, volume)) return UNKNOWN_UUID;
     return this.votes.get(resource, volume)?.uuid ?? 0n;
   }
   store(resource: string, volume: number, uuid: bigint, done: () => void): void {

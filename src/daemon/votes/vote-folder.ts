@@ -9,8 +9,9 @@ export interface VoteFolder {
   list(): Promise<readonly string[]>;
   /** Undefined if there is no such file. */
   read(name: string): Promise<string | undefined>;
-  /** Both are durable when they resolve. */
+  /** All three are durable when they resolve. */
   replace(name: string, text: string): Promise<void>;
+  overwrite(name: string, text: string): Promise<void>;
   remove(name: string): Promise<void>;
 }
 
@@ -51,6 +52,17 @@ async function writeFlushed(file: string, text: string): Promise<void> {
   }
 }
 
+/** Needs no free space. Spaces cover the rest of a longer text, and a torn write leaves a file that is known as damaged. */
+async function overwrite(file: string, text: string): Promise<void> {
+  const handle = await fs.open(file, READ_FLAGS | fs.constants.O_WRONLY);
+  try {
+    await handle.writeFile(text.padEnd((await handle.stat()).size));
+    await handle.sync();
+  } finally {
+    await handle.close();
+  }
+}
+
 export function voteFolder(folder: string): VoteFolder {
   const fileOf = (name: string): string => path.join(folder, name);
   const draftOf = (name: string): string => `${fileOf(name)}.new`;
@@ -69,6 +81,7 @@ export function voteFolder(folder: string): VoteFolder {
       await fs.rename(draftOf(name), fileOf(name));
       await flushFolder(folder);
     },
+    overwrite: (name, text) => overwrite(fileOf(name), text),
     async remove(name) {
       await fs.unlink(fileOf(name)).catch(unlessAbsent);
       await fs.unlink(draftOf(name)).catch(unlessAbsent);

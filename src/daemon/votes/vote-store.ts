@@ -63,6 +63,11 @@ export class VoteStore {
   get(resource: string, volume: number): Vote | undefined {
     return this.entries.get(voteFileName(resource, volume))?.vote;
   }
+  /** There is a file, but its vote cannot be read. */
+  isDamaged(resource: string, volume: number): boolean {
+    const entry = this.entries.get(voteFileName(resource, volume));
+    return entry?.isWritten === true && entry.vote === undefined && entry.problem !== undefined;
+  }
   /** Why this volume's vote would not outlast the daemon, or was lost. */
   problemOf(resource: string, volume: number): string | undefined {
     const entry = this.entries.get(voteFileName(resource, volume));
@@ -156,7 +161,7 @@ export class VoteStore {
     const entry = this.entries.get(name);
     if (entry === undefined) return;
     try {
-      await (entry.vote ? this.folder.replace(name, voteText(entry.vote)) : this.folder.remove(name));
+      await (entry.vote ? this.save(name, voteText(entry.vote)) : this.folder.remove(name));
       Object.assign(entry, { isWritten: true, problem: undefined });
       this.folderProblem = undefined;
       if (!entry.vote && this.readings === 0 && this.entries.get(name) === entry) this.entries.delete(name);
@@ -166,6 +171,12 @@ export class VoteStore {
       entry.problem = this.report(`${this.folder.path} cannot be written: ${errorText(error)}`);
       this.retry ??= setTimeout(() => this.repeatWrites(), this.patience.retry).unref();
     }
+  }
+  /** A full folder has no room for a second file. */
+  private save(name: string, text: string): Promise<void> {
+    return this.folder
+      .replace(name, text)
+      .catch((error: unknown) => this.folder.overwrite(name, text).catch(() => Promise.reject(error)));
   }
   private repeatWrites(): void {
     this.retry = undefined;
