@@ -213,7 +213,7 @@ export const peerSays = ({ uuids }: PeerDevice, flag: bigint): boolean =>
 export const atMostOutdated = (disk: DiskState): DiskState =>
   disk > DiskState.Outdated ? DiskState.Outdated : disk;
 
-const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
+export const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
   repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent;
 /** The peer connects with a disk, or attaches one. */
 export const gainsDisk = (peer: PeerDeviceChange): boolean => !hasDisk(peer.old) && hasDisk(peer.new);

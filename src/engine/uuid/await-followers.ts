@@ -29,16 +29,14 @@ const isFollower = (peer: PeerDevice): boolean =>
   (peer.now.repl === ReplicationState.Established || confirmsInVerify(peer)) &&
   peer.now.pdsk === DiskState.UpToDate &&
   peer.reportedDisk !== DiskState.Inconsistent;
-/** The kernel module and releases without bad blocks do not. */
+/** During a verify, a kernel module confirms no new UUID, nor does a release of udrbd that knows no bad blocks. */
 const confirmsInVerify = (peer: PeerDevice): boolean =>
   isVerify(peer.now.repl) && peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
 /** The peer was to take the new UUID, but left while we stored it: no bitmap UUID records which UUID it has. */
 const hasLeftMeanwhile = (peer: PeerDevice): boolean =>
-  !follows(peer) &&
-  peer.bitmapSlot >= 0 &&
-  peer.device.backing?.superblock.peers[peer.peerNodeId]?.bitmapUuid === 0n;
-const isAt = ({ uuids }: PeerDevice, uuid: bigint): boolean =>
-  uuids === undefined || sameUuid(uuids.currentUuid, uuid);
+  !follows(peer) && peer.bitmapSlot >= 0 && peer.slot?.bitmapUuid === 0n;
+const hasYetToConfirm = (peer: PeerDevice, uuid: bigint): boolean =>
+  isFollower(peer) && peer.uuids !== undefined && !sameUuid(peer.uuids.currentUuid, uuid);
 
 /**
  * Calls `done` when writes may continue, possibly at once; `former` is the previous current UUID. For a diskless Primary see
@@ -67,7 +65,7 @@ class Followers implements TimerWaiter {
     private done: (() => void) | undefined,
   ) {
     this.awaited = device.peerDevices.filter(
-      (peer) => (isFollower(peer) && !isAt(peer, current)) || hasLeftMeanwhile(peer),
+      (peer) => hasYetToConfirm(peer, current) || hasLeftMeanwhile(peer),
     );
   }
 
@@ -95,7 +93,7 @@ class Followers implements TimerWaiter {
     if (!sameUuid(currentUuidOf(device), current)) return [];
     // A peer whose disk has failed may report the UUID that it could not store.
     for (const peer of this.awaited) if (!isFollower(peer)) noteUnconfirmed(peer, former);
-    return this.awaited.filter((peer) => isFollower(peer) && !isAt(peer, current));
+    return this.awaited.filter((peer) => hasYetToConfirm(peer, current));
   }
 
   private pingLater(): void {

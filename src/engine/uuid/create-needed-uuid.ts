@@ -68,8 +68,8 @@ function end(device: Device, isSettled: boolean): void {
 }
 
 /** The peer sent P_NEG_ACK but still has our current UUID; only the bitmap records the difference. */
-export const hasRefusedWrites = ({ device, peerNodeId, refusedWrite }: PeerDevice): boolean =>
-  refusedWrite !== undefined && device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n;
+export const hasRefusedWrites = ({ slot, refusedWrite }: PeerDevice): boolean =>
+  refusedWrite !== undefined && slot?.bitmapUuid === 0n;
 
 /**
  * A connection ends: a new current UUID is stored before requests in the transfer log complete without that peer

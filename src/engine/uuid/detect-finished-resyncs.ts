@@ -23,12 +23,13 @@ import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-
 import { clearByUuids, copySlot } from '../out-of-sync/clear-bits';
 import { slotsWithSameUuid } from './slots-with-uuid';
 import { pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './stored-uuids';
+import { holdsUuid, uuidAt } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
 
 /** Looks at the UUIDs just received from `peerDevice`. Returns whether ours were changed. */
 export function detectFinishedResyncs(peerDevice: PeerDevice): boolean {
   const { device, uuids } = peerDevice;
-  if (uuids === undefined || device.backing === undefined) return false;
+  if (uuids === undefined) return false;
   const own = resolvedCurrent(device, peerDevice);
   const equal = !isAnnouncedTarget(uuids) && !own.syncTarget && sameUuid(own.uuid, uuids.currentUuid);
   // An earlier result belongs to another handshake, or to an aborted attempt at this one.
@@ -43,23 +44,23 @@ const isAnnouncedTarget = ({ flags }: PeerUuids): boolean => (flags & UUID_FLAG.
 function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   const { device, connection } = peerDevice;
   const current = superblockOf(device).currentUuid;
-  const theirs = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
+  const theirs = uuidAt(uuids.bitmapUuids, device.resource.nodeId);
   const mine = slotOf(superblockOf(device), peerDevice.peerNodeId).bitmapUuid;
   const open = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, current);
   // The peer decides by the bit count that we sent, which may have changed since.
   const told = peerDevice.session.initialStateSent ? peerDevice.announced.dirtyBits : undefined;
   const nothingToSync = (told ?? outOfSyncBits(peerDevice)) === 0 && uuids.dirtyBits === 0;
-  const oldProtocol = !connection.capabilities.repairsMissedEnd;
+  const needsResync = !nothingToSync || !connection.capabilities.repairsMissedEnd;
   if (wasSyncedByOthers(peerDevice, uuids, open(theirs) ? (told ?? 0) : uuids.dirtyBits, open(theirs)))
     return false;
   if (open(theirs) && mine === 0n) {
     const text = nothingToSync ? 'Peer missed end of resync, 0 to sync' : 'Peer missed end of resync';
     logLine(peerDevice, 'info', text);
-    if (!nothingToSync || oldProtocol) peerDevice.session.missedEnd = 'peer';
+    if (needsResync) peerDevice.session.missedEnd = 'peer';
     return false;
   }
   if (!open(mine) || theirs !== 0n) return false;
-  if (!nothingToSync || oldProtocol) peerDevice.session.missedEnd = 'we';
+  if (needsResync) peerDevice.session.missedEnd = 'we';
   if (!nothingToSync) {
     logLine(peerDevice, 'info', 'Missed end of resync as sync-source');
     return false;
@@ -159,11 +160,7 @@ function copyFromNewerSlot(peerDevice: PeerDevice, uuids: PeerUuids, node: numbe
   // The node had our current UUID (4.6), so the peer's report on it is out of date.
   if (sameUuid(slot.bitmapUuid, superblock.currentUuid)) return false;
   const from = superblock.peers.findIndex(
-    (other, id) =>
-      id !== node &&
-      other.bitmapUuid !== 0n &&
-      sameUuid(other.bitmapUuid, uuids.currentUuid) &&
-      other.bitmapDagtag > slot.bitmapDagtag,
+    (other) => holdsUuid(other.bitmapUuid, uuids.currentUuid) && other.bitmapDagtag > slot.bitmapDagtag,
   );
   if (from < 0 || sameUuid(slot.bitmapUuid, uuids.currentUuid)) return false;
   followNode(device, from, node);
@@ -208,11 +205,10 @@ function mirrorSlotCopies(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   });
   let changed = false;
   for (const [from, source] of absent) {
-    const uuid = uuids.bitmapUuids[from] ?? 0n;
-    if (readBitmapUuid(uuid) !== 'behind' || source.bitmapUuid === 0n || !sameUuid(source.bitmapUuid, uuid))
-      continue;
+    const uuid = uuidAt(uuids.bitmapUuids, from);
+    if (readBitmapUuid(uuid) !== 'behind' || !holdsUuid(source.bitmapUuid, uuid)) continue;
     for (const [to, target] of absent) {
-      if (!sameUuid(uuids.bitmapUuids[to] ?? 0n, uuid) || !isOlder(target.bitmapUuid, uuid)) continue;
+      if (!sameUuid(uuidAt(uuids.bitmapUuids, to), uuid) || !isOlder(target.bitmapUuid, uuid)) continue;
       if (source.bitmapDagtag <= target.bitmapDagtag) continue;
       followNode(device, from, to);
       changed = true;

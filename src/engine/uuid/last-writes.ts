@@ -7,7 +7,7 @@ import { mayLackWrites } from '../../metadata/generation-mark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
-import { isSyncTarget } from '../facts/derived';
+import { hasUpToDatePeerDisk, isSyncTarget } from '../facts/derived';
 import { hasUnsharedWrites } from '../facts/equal-uuids';
 import { sameUuid } from '../model/lineage';
 import { type Device } from '../model/objects';
@@ -102,7 +102,7 @@ function continuesItsRun(device: Device, backing: BackingDevice): boolean {
   // A Secondary that has been diskless since its start got its exposed UUID from its peers.
   const isFirstDisk = now.role === Role.Secondary && device.known.lastDiskUuid === 0n;
   if (device.exposedUuid === 0n || isFirstDisk) return false;
-  if (device.peerDevices.some((peer) => peer.now.pdsk === DiskState.UpToDate)) return true;
+  if (hasUpToDatePeerDisk(device)) return true;
   // After a demotion the exposed UUID proves nothing: one created while diskless may have reached no peer.
   return now.role === Role.Primary && !sameUuid(device.exposedUuid, backing.superblock.currentUuid);
 }

@@ -2,6 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { copySuperblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { currentUuidOf } from '../facts/data-trust';
 import { weakNodes } from '../facts/derived';
 import {
   hasOwnData,
@@ -41,57 +42,45 @@ const inHandshake = (resource: Resource): boolean =>
  */
 export function newCurrentUuid(device: Device, forced: boolean, done: Settled = () => undefined): void {
   const { resource } = device;
-  if (inHandshake(resource))
-    return whenState(
-      resource,
-      () => !inHandshake(resource),
-      () => newCurrentUuid(device, forced, done),
-    );
-  const peer = peerKeepingItsUuid(device);
-  if (hasOwnData(device)) newCurrentOnDisk(device, forced, done);
-  else if (peer !== undefined && servesData(peer)) resource.host.actions.drbd84.awaitUuidOfPeer(peer, done);
-  else done(newCurrentWithoutDisk(device));
+  const create = (): void => {
+    const peer = peerKeepingItsUuid(device);
+    if (hasOwnData(device)) newCurrentOnDisk(device, forced, done);
+    else if (peer !== undefined && servesData(peer)) resource.host.actions.drbd84.awaitUuidOfPeer(peer, done);
+    else done(newCurrentWithoutDisk(device));
+  };
+  whenState(resource, () => !inHandshake(resource), create);
 }
 
 function newCurrentOnDisk(device: Device, forced: boolean, done: Settled): void {
   const { disk, haveQuorum } = device.now;
   // Storing on a hanging disk can take so long that another node is promoted meanwhile.
   const mayGoOn = (): boolean => device.now.disk >= disk && (device.now.haveQuorum || !haveQuorum);
-  rotateOnDisk(device, mayGoOn, (outcome) => {
-    if (outcome === 'rotated') announceNewCurrent(device, forced);
-    done(outcome !== 'failed');
-  });
+  rotateOnDisk(device, mayGoOn, () => announceNewCurrent(device, forced), done);
 }
 
 /** `new-current-uuid` (engine.md 4.11): works in any disk state, and is not announced to the peers. */
 export function newCurrentUuidByAdmin(device: Device, done: Settled): void {
   const mayGoOn = (): boolean => device.now.disk >= DiskState.Negotiating;
-  rotateOnDisk(device, mayGoOn, (outcome) => {
-    if (outcome === 'rotated') logNewCurrent(device);
-    done(outcome !== 'failed');
-  });
+  rotateOnDisk(device, mayGoOn, () => logNewCurrent(device), done);
 }
-
-/** `needless`: no other node would keep the present UUID. */
-type Rotation = 'rotated' | 'needless' | 'failed';
 
 /**
  * A crash may tear the superblock. So a UUID that only the history will hold is stored there before it is replaced: otherwise a node that
- * has it would find a split brain.
+ * has it would find a split brain. `onRotated` is called before `done`, if a new UUID was needed and is stored.
  */
-function rotateOnDisk(device: Device, mayGoOn: () => boolean, done: (outcome: Rotation) => void): void {
-  if (!isNeededOnDisk(device)) return done('needless');
-  if (!isCurrentUnnamed(device)) return beginOnDisk(device, done);
+function rotateOnDisk(device: Device, mayGoOn: () => boolean, onRotated: () => void, done: Settled): void {
+  if (!isNeededOnDisk(device)) return done(true);
+  if (!isCurrentUnnamed(device)) return beginOnDisk(device, onRotated, done);
   rememberCurrent(device);
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {
     stored();
-    if (error !== 0 || device.backing === undefined || !mayGoOn()) done('failed');
-    else beginOnDisk(device, done);
+    if (error !== 0 || !mayGoOn()) done(false);
+    else beginOnDisk(device, onRotated, done);
   });
 }
 
-function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
+function beginOnDisk(device: Device, onRotated: () => void, done: Settled): void {
   const { ports } = device.resource.host;
   const superblock = superblockOf(device);
   const before = copySuperblock09(superblock);
@@ -104,27 +93,28 @@ function beginOnDisk(device: Device, done: (outcome: Rotation) => void): void {
   syncMetadata(device, (error) => {
     stored();
     // The new UUID was withdrawn meanwhile.
-    if (sameUuid(superblock.currentUuid, before.currentUuid)) return done('failed');
-    // A detaching disk may have stored the UUID, but its UUIDs are no longer sent to peers.
-    const leaves = error === 0 && device.now.disk < DiskState.Negotiating;
-    if (leaves || error !== 0) noteUnannounced(device, superblock.currentUuid, before.currentUuid);
-    if (leaves) return done('failed');
+    if (sameUuid(superblock.currentUuid, before.currentUuid)) return done(false);
+    if (error === 0 && device.now.disk >= DiskState.Negotiating) {
+      // Peers that we have not compared with since our crash now have an older UUID.
+      forgetCrash(device);
+      onRotated();
+      return done(true);
+    }
+    // A failed or detaching disk may have stored the UUID, but its UUIDs are no longer sent to peers.
+    noteUnannounced(device, superblock.currentUuid, before.currentUuid);
     // A disk is detached only after its last meta-data write has ended, so the superblock can still be rolled back.
     if (error !== 0) {
       Object.assign(superblock, before);
       setExposedUuid(device, before.currentUuid);
       markDirty(device);
     }
-    // Peers that we have not compared with since our crash now have an older UUID.
-    else forgetCrash(device);
-    done(error === 0 ? 'rotated' : 'failed');
+    done(false);
   });
 }
 
 function logNewCurrent(device: Device): NodeMask {
   const weak = weakNodes(committedDevice(device), 'new');
-  const current = device.backing?.superblock.currentUuid ?? device.exposedUuid;
-  logLine(device, 'info', `new current UUID: ${hex16(current)} weak: ${hex16(weak)}`);
+  logLine(device, 'info', `new current UUID: ${hex16(currentUuidOf(device))} weak: ${hex16(weak)}`);
   return weak;
 }
 

@@ -15,7 +15,7 @@ import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
-import { getsBitsOnly, isSyncSource, shouldReplicate } from '../facts/derived';
+import { getsBitsOnly, isPromotion, isSyncSource, shouldReplicate } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
 import { sameUuid } from '../model/lineage';
 
@@ -58,14 +58,12 @@ function isCompared({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
 
 /** Absent nodes that this peer reports in sync under our current UUID. The peer forgets that when we resync it. */
 function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
-  const superblock = device.backing?.superblock;
-  if (superblock === undefined || uuids === undefined || !sameUuid(uuids.currentUuid, superblock.currentUuid))
-    return NO_NODES;
-  const hasCaughtUp = ({ now, bitmapSlot, peerNodeId: node }: PeerDevice): boolean =>
+  if (uuids === undefined || !sameUuid(uuids.currentUuid, currentUuidOf(device))) return NO_NODES;
+  const hasCaughtUp = ({ now, bitmapSlot, slot, peerNodeId: node }: PeerDevice): boolean =>
     node !== peerNodeId &&
     now.repl === ReplicationState.Off &&
     bitmapSlot >= 0 &&
-    superblock.peers[node]?.bitmapUuid !== 0n &&
+    slot?.bitmapUuid !== 0n &&
     uuids.bitmapUuids[node] === 0n;
   return nodesOf(device.peerDevices.filter(hasCaughtUp));
 }
@@ -85,13 +83,12 @@ function mayWorkOnOurData(
   { peerDevice, link, old, new: now }: PeerDeviceChange,
 ): boolean {
   if (link.new.peerRole !== Role.Unknown) return false;
-  const { bitmapUuid = 0n, flags = 0 } =
-    peerDevice.device.backing?.superblock.peers[peerDevice.peerNodeId] ?? {};
+  const { bitmapUuid = 0n, flags = 0 } = peerDevice.slot ?? {};
   if (link.old.peerRole === Role.Primary) return old.pdsk < DiskState.UpToDate && bitmapUuid !== 0n;
   // A bitmap UUID of 0 on our own disk already says that the node may have our UUID.
   if (bitmapUuid === 0n && hasOwnData(peerDevice.device)) return false;
   // On promotion, any absent node may have been the previous Primary without our seeing it.
-  if (change.old.role !== Role.Secondary || change.new.role !== Role.Primary) return false;
+  if (!isPromotion(change)) return false;
   const { leftInOrder, lastPeerRole } = peerDevice.connection;
   if (!change.resource.usesQuorum)
     return !wantsBitmap(peerDevice) && !(leftInOrder && lastPeerRole === Role.Secondary);
@@ -113,8 +110,7 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
 
 /** We are promoted while the peer gets no writes. A third node may have resynced it, with the report of that still on its way. */
 const mayEndResyncUnasked = (change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean =>
-  change.old.role !== Role.Primary &&
-  change.new.role === Role.Primary &&
+  isPromotion(change) &&
   peerDevice.device.peerDevices.length > 1 &&
   getsBitsOnly(now.repl) &&
   !shouldReplicate(now);
@@ -141,17 +137,15 @@ export function noteDetached(device: Device, currentUuid: bigint): void {
 }
 
 /** A peer that disconnected before confirming may hold the former or the new UUID, so another one has to follow. */
-export function noteUnconfirmed({ device, peerNodeId }: PeerDevice, former: bigint): void {
+export function noteUnconfirmed({ device, peerNodeId, slot }: PeerDevice, former: bigint): void {
   device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
-  if (device.backing?.superblock.peers[peerNodeId]?.bitmapUuid === 0n)
-    setBitmapUuid(device, peerNodeId, former);
+  if (slot?.bitmapUuid === 0n) setBitmapUuid(device, peerNodeId, former);
 }
 
 /** No absent node can have the UUID that has just been created. */
 export function noteNewCurrentUuid(device: Device): void {
   device.known.mayBeOnCurrent = NO_NODES;
-  for (const { now, peerNodeId } of device.peerDevices) {
-    const slot = device.backing?.superblock.peers[peerNodeId];
+  for (const { now, slot } of device.peerDevices) {
     if (slot !== undefined && now.repl === ReplicationState.Off)
       slot.flags = (slot.flags & ~PeerFlag.CONNECTED) >>> 0;
   }

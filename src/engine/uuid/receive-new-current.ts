@@ -2,13 +2,13 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
-import { isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
+import { atMostOutdated, isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
 import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { pauseReading } from '../model/packet-handler';
-import { assumeNewCurrent, type PeerUuids, uuidsOfCurrent } from '../model/peer-uuids';
+import { assumeNewCurrent, uuidsOfCurrent } from '../model/peer-uuids';
 import { type CreatedUuid } from '../model/session';
 import { hasNode, nodeBit, type NodeMask } from '../node-mask';
 import { noteSentNewUuid } from '../out-of-sync/bitmap-basis';
@@ -25,6 +25,10 @@ import { storeVote } from './store-vote';
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
   isSyncTarget(repl) || repl === ReplicationState.StartingSyncT || repl === ReplicationState.Behind;
 
+/** The peer is connected and not Diskless; its disk may still be attaching, or have failed. */
+export const isDiskful = ({ now }: PeerDevice): boolean =>
+  now.repl >= ReplicationState.Established && now.pdsk > DiskState.Diskless;
+
 /** `weak`: nodes that do not follow the Primary `peerDevice` into `uuid`. */
 export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: NodeMask): void {
   const { device, connection } = peerDevice;
@@ -38,8 +42,10 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
   }
   if (device.backing === undefined) return void setExposedUuid(device, uuid, true);
   // We do not get the Primary's writes: if we took its UUID, nothing would show that they are missing here.
-  if (device.now.disk < DiskState.UpToDate && hasNode(weak, device.resource.nodeId)) return;
-  if (isLeftBehind(peerDevice, weak)) return outdate(device);
+  if (hasNode(weak, device.resource.nodeId)) {
+    if (device.now.disk === DiskState.UpToDate) outdate(device);
+    return;
+  }
   const superblock = superblockOf(device);
   const previous = superblock.currentUuid;
   const got = rotateIntoBitmapSlots(device, weak, connection.lastDagtag);
@@ -62,13 +68,6 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
 const hasBitsOnEitherSide = (peerDevice: PeerDevice): boolean =>
   outOfSyncBits(peerDevice) > 0 || peerDevice.peerBits > 0;
 
-/**
- * The Primary created its new UUID before it learned that we are UpToDate. So its writes since then were not sent to us, only set out of
- * sync for us, on its own disk or on the one that it writes to.
- */
-export const isLeftBehind = ({ device }: PeerDevice, weak: NodeMask): boolean =>
-  hasNode(weak, device.resource.nodeId) && device.now.disk >= DiskState.Outdated;
-
 function announce(from: PeerDevice, got: NodeMask): void {
   const { device } = from;
   syncMetadata(device, (error) => {
@@ -87,7 +86,7 @@ function announce(from: PeerDevice, got: NodeMask): void {
 export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNodes: NodeMask): void {
   const { device, connection } = peerDevice;
   const before = peerDevice.uuids;
-  const movedOn = before !== undefined && hasMovedOn(peerDevice, before, uuid);
+  const movedOn = hasMovedOn(peerDevice, uuid);
 
   if (!reportsUuid(peerDevice, uuid)) peerDevice.known.formerExposedUuid = peerDevice.peerUuid;
   noteNode(peerDevice);
@@ -110,9 +109,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
     return;
   }
   if (primary && begins && before !== undefined) noteForEndOfSync(peerDevice, before.currentUuid, weakNodes);
-  const diskful =
-    peerDevice.now.repl >= ReplicationState.Established && peerDevice.now.pdsk > DiskState.Diskless;
-  if (before !== undefined && diskful) before.currentUuid = uuid;
+  if (before !== undefined && isDiskful(peerDevice)) before.currentUuid = uuid;
   else notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
   // The earlier report may have been a late packet from an aborted attempt to connect.
   if (connection.now.peerRole === Role.Unknown && sameUuid(uuid, currentUuidOf(device)))
@@ -151,8 +148,11 @@ export function followPrimaryAfterSync({ device, peerNodeId: source, known }: Pe
 }
 
 /** The Primary has a UUID that excludes our disk, and that our source had not yet received or stored. `left`: our UUID before the resync. */
-function worksOnUnknownUuid({ device, connection, now, session, uuids }: PeerDevice, left: bigint): boolean {
-  const uuid = now.pdsk === DiskState.UpToDate ? (uuids?.currentUuid ?? 0n) : session.primaryWorksOn;
+function worksOnUnknownUuid(
+  { device, connection, now, session, peerUuid }: PeerDevice,
+  left: bigint,
+): boolean {
+  const uuid = now.pdsk === DiskState.UpToDate ? peerUuid : session.primaryWorksOn;
   return connection.now.peerRole === Role.Primary && !sameUuid(uuid, left) && isUnknownTo(device, uuid);
 }
 /** The Primary still exposes the last UUID that it created. It may have withdrawn that, and attached its disk. */
@@ -161,8 +161,7 @@ function worksOnLast(primary: PeerDevice, begun: readonly CreatedUuid[]): boolea
   return last !== undefined && reportsUuid(primary, last.uuid);
 }
 /** Records that this node id exists, although the node may never need a bitmap. */
-function noteNode({ device, peerNodeId }: PeerDevice): void {
-  const slot = device.backing?.superblock.peers[peerNodeId];
+function noteNode({ device, slot }: PeerDevice): void {
   if (slot === undefined || (slot.flags & PeerFlag.NODE_EXISTS) !== 0) return;
   slot.flags = (slot.flags | PeerFlag.NODE_EXISTS) >>> 0;
   device.backing?.markDirty();
@@ -173,14 +172,14 @@ function waitForSuperblock({ device, connection }: PeerDevice): void {
 }
 function outdate(device: Device): void {
   changeState(device.resource, { tag: 'receive-current-uuid', hard: true }, () => {
-    if (device.next.disk > DiskState.Outdated) device.next.disk = DiskState.Outdated;
+    device.next.disk = atMostOutdated(device.next.disk);
   });
 }
 
 /** The peer had our current UUID, and now has one that we do not know. */
-function hasMovedOn(peerDevice: PeerDevice, before: PeerUuids, uuid: bigint): boolean {
+function hasMovedOn(peerDevice: PeerDevice, uuid: bigint): boolean {
   const superblock = peerDevice.device.backing?.superblock;
   if (superblock === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
-  if (!sameUuid(before.currentUuid, superblock.currentUuid)) return false;
+  if (!reportsUuid(peerDevice, superblock.currentUuid)) return false;
   return relationTo(lineageOf(superblock), uuid) === 'unknown';
 }

@@ -2,11 +2,11 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import { hasDisk, isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
-import { markDirty, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
+import { markDirty, slotOf, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { assumeNewCurrent, type PeerUuids } from '../model/peer-uuids';
@@ -23,10 +23,11 @@ import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
-import { isLeftBehind, receiveNewCurrent } from './receive-new-current';
+import { isDiskful, receiveNewCurrent } from './receive-new-current';
 import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
+import { holdsUuid } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
 import { storeVote } from './store-vote';
 
@@ -96,38 +97,43 @@ function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
   const { device, now } = peer;
   const { exposedUuidPredecessor } = device.known;
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
-  if (now.repl < ReplicationState.Established || exposedUuidPredecessor === 0n) return false;
-  // These UUIDs belong to a disk that the peer is attaching.
-  if (now.pdsk <= DiskState.Negotiating) return false;
-  return reportsUuid(peer, device.exposedUuid) && sameUuid(received.currentUuid, exposedUuidPredecessor);
+  // These UUIDs belong to a handshake, or to a disk that the peer is attaching.
+  if (!hasDisk(now)) return false;
+  return reportsUuid(peer, device.exposedUuid) && holdsUuid(exposedUuidPredecessor, received.currentUuid);
 }
+
+/**
+ * The Primary created its new UUID before it learned that we are UpToDate. So its writes since then were not sent to us, only set out of
+ * sync for us, on its own disk or on the one that it writes to.
+ */
+const isLeftBehind = ({ device }: PeerDevice, weak: NodeMask): boolean =>
+  hasNode(weak, device.resource.nodeId) && device.now.disk >= DiskState.Outdated;
 
 /** Records the node ids that the peer knows, ours included: those nodes may need a bitmap some day. */
 function learnNodes(device: Device, received: PeerUuids): void {
-  const { peers } = superblockOf(device);
   for (const node of nodesIn(received.knownNodes)) {
-    const slot = peers[node];
-    if (slot === undefined || isAnnounced(slot)) continue;
+    const slot = slotOf(superblockOf(device), node);
+    if (isAnnounced(slot)) continue;
     slot.flags = (slot.flags | PeerFlag.NODE_EXISTS) >>> 0;
     markDirty(device);
   }
 }
 
 /** Being diskless, we counted the peer as only Consistent because its UUID differed from the exposed one; now they match. */
-const hasExposedDataAgain = ({ device, now, uuids, reportedDisk }: PeerDevice): boolean =>
-  device.now.disk === DiskState.Diskless &&
-  now.pdsk === DiskState.Consistent &&
-  now.repl > ReplicationState.Off &&
-  reportedDisk === DiskState.UpToDate &&
-  uuids !== undefined &&
-  sameUuid(uuids.currentUuid, device.exposedUuid);
+const hasExposedDataAgain = (peer: PeerDevice): boolean =>
+  peer.device.now.disk === DiskState.Diskless &&
+  peer.now.pdsk === DiskState.Consistent &&
+  peer.now.repl > ReplicationState.Off &&
+  peer.reportedDisk === DiskState.UpToDate &&
+  reportsUuid(peer, peer.device.exposedUuid);
 
 /** We counted the peer as Outdated because another had a newer UUID (sanitize-disk.ts). It is unaware, so it sends no new state. */
-function hasCaughtUp({ device, now, uuids, reportedDisk }: PeerDevice): boolean {
+function hasCaughtUp(peer: PeerDevice): boolean {
+  const { device, now, reportedDisk } = peer;
   if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.Outdated) return false;
-  if (reportedDisk !== DiskState.UpToDate || uuids === undefined) return false;
+  if (reportedDisk !== DiskState.UpToDate) return false;
   return device.peerDevices.some(
-    (other) => other.now.pdsk === DiskState.UpToDate && sameUuid(other.peerUuid, uuids.currentUuid),
+    (other) => other.now.pdsk === DiskState.UpToDate && reportsUuid(peer, other.peerUuid),
   );
 }
 
@@ -164,11 +170,9 @@ const followsPeer = (peer: PeerDevice): boolean =>
  * UUID, which makes them Outdated.
  */
 function tellLeftBehind({ device, peerNodeId }: PeerDevice, { currentUuid, nodeMask }: PeerUuids): void {
-  for (const other of device.peerDevices) {
-    if (other.peerNodeId === peerNodeId || !hasNode(nodeMask, other.peerNodeId)) continue;
-    if (other.now.repl < ReplicationState.Established || other.now.pdsk <= DiskState.Diskless) continue;
-    sendCurrentUuid(other, currentUuid, nodeMask);
-  }
+  for (const other of device.peerDevices)
+    if (other.peerNodeId !== peerNodeId && isDiskful(other) && hasNode(nodeMask, other.peerNodeId))
+      sendCurrentUuid(other, currentUuid, nodeMask);
 }
 
 /** `new-current-uuid --clear-bitmap` on the peer: both disks are declared equal. */

@@ -19,6 +19,7 @@ import {
   setBitmapUuidWithHistory,
   setCurrentUuid,
 } from './stored-uuids';
+import { uuidAt } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
 
 /**
@@ -28,7 +29,7 @@ import { logOwnUuids } from './uuid-log';
 export function adoptInitialUuid(peerDevice: PeerDevice): void {
   const { device, uuids } = peerDevice;
   if (uuids === undefined || superblockOf(device).currentUuid !== UUID_JUST_CREATED) return;
-  const fromSource = uuids.bitmapUuids[device.resource.nodeId] ?? 0n;
+  const fromSource = uuidAt(uuids.bitmapUuids, device.resource.nodeId);
   if (readBitmapUuid(fromSource) !== 'behind') return;
   setCurrentUuid(device, fromSource);
   // Our data have not changed, so a second source's handshake must not look out of date.
@@ -132,6 +133,6 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;
-  if (uuid === UUID_JUST_CREATED || sameUuid(uuid, source.uuids?.currentUuid ?? uuid)) return false;
+  if (uuid === UUID_JUST_CREATED || reportsUuid(source, uuid)) return false;
   return hasNewerUuidThan(source, uuid) || sameUuid(uuid, device.known.exposedUuidPredecessor);
 }

@@ -29,39 +29,36 @@ export function rotateIntoBitmapSlots(
 ): NodeMask {
   const superblock = superblockOf(device);
   const previous = previousUuid(device);
-  const blocked = (uuid: bigint): boolean => isOlder(uuid, previous);
-  const usedIndexes = new Set<number>();
   let got = NO_NODES;
   for (const peerDevice of device.peerDevices) {
     const node = peerDevice.peerNodeId;
     const slot = slotOf(superblock, node);
-    if (slot.bitmapIndex >= 0) usedIndexes.add(slot.bitmapIndex);
-    if (blocked(slot.bitmapUuid)) continue;
+    if (isOlder(slot.bitmapUuid, previous)) continue;
     const hasBitmap = (slot.flags & PeerFlag.HAVE_BITMAP) !== 0;
     if (peerDevice.now.pdsk === DiskState.Diskless && !hasBitmap) continue;
     if (follows(peerDevice) && !hasNode(weak, node)) continue;
     leaveBehind(device, node, previous, dagtag);
     got |= nodeBit(node);
   }
-  return got | rotateForAbsentNodes(device, previous, dagtag, usedIndexes);
+  return got | rotateForAbsentNodes(device, previous, dagtag);
 }
 
 function leaveBehind(device: Device, node: number, previous: bigint, dagtag: number | bigint): void {
   const { bitmapUuid, bitmapIndex } = slotOf(superblockOf(device), node);
-  if (bitmapUuid === 0n) noteLeftBehind(device, node);
-  if (bitmapUuid === 0n && bitmapIndex >= 0) device.backing?.bitmap.noteNewBitmapUuid(bitmapIndex);
+  if (bitmapUuid === 0n) {
+    noteLeftBehind(device, node);
+    if (bitmapIndex >= 0) device.backing?.bitmap.noteNewBitmapUuid(bitmapIndex);
+  }
   setBitmapUuid(device, node, previous, dagtag);
 }
 
 /** Nodes without a peer device: their slots, and the slots that no node owns yet (day 0). */
-function rotateForAbsentNodes(
-  device: Device,
-  previous: bigint,
-  dagtag: number | bigint,
-  handled: Set<number>,
-): NodeMask {
+function rotateForAbsentNodes(device: Device, previous: bigint, dagtag: number | bigint): NodeMask {
   const superblock = superblockOf(device);
   const owned = new Set(superblock.peers.map((slot) => slot.bitmapIndex).filter((index) => index >= 0));
+  const handled = new Set(
+    device.peerDevices.map(({ peerNodeId }) => slotOf(superblock, peerNodeId).bitmapIndex),
+  );
   let free = 0;
   const nextFree = (): number => {
     while (owned.has(free)) free++;

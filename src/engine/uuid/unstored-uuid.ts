@@ -4,10 +4,12 @@
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { hasDisk } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
 import { type PeerDeviceChange } from '../model/state-change';
+import { holdsUuid } from './uuid-entries';
 
 export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerUuids): void {
   // A sync target reports its source's UUID, and a diskless peer the exposed one: neither describes its disk.
@@ -22,15 +24,13 @@ export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerU
 
 /** Part of every commit. */
 export function noteUnstoredUuid({ peerDevice: peer, old, new: now }: PeerDeviceChange): void {
-  const hadDisk = old.repl >= ReplicationState.Established && old.pdsk >= DiskState.Inconsistent;
-  if (!hadDisk || (now.pdsk !== DiskState.Failed && now.repl !== ReplicationState.Off)) return;
+  if (!hasDisk(old) || (now.pdsk !== DiskState.Failed && now.repl !== ReplicationState.Off)) return;
   const { uuid, former } = peer.known.reportedUuid;
   const assumed = assumedUuid(peer);
   if (sameUuid(uuid, assumed) && hasJustReported(peer)) peer.known.unstoredUuid = { assumed, stored: former };
 }
 
-const assumedUuid = ({ device, peerNodeId }: PeerDevice): bigint =>
-  device.backing?.superblock.peers[peerNodeId]?.bitmapUuid || device.exposedUuid;
+const assumedUuid = ({ device, slot }: PeerDevice): bigint => slot?.bitmapUuid || device.exposedUuid;
 
 /** The peer may have died right after its last report: detecting that takes this long. */
 function hasJustReported({ known, connection: { options }, resource }: PeerDevice): boolean {
@@ -40,8 +40,8 @@ function hasJustReported({ known, connection: { options }, resource }: PeerDevic
 
 /** The peer has returned with `uuid`, and its disk is as it was when we lost it: our out-of-sync bits cover all that it lacks. */
 export function isAsItWasLost(peer: PeerDevice, uuid: bigint, flags: bigint): boolean {
-  if (peer.known.unstoredUuid === undefined || uuid === 0n) return false;
+  if (peer.known.unstoredUuid === undefined) return false;
   const { assumed, stored } = peer.known.unstoredUuid;
   if ((flags & UUID_FLAG.INCONSISTENT) === 0n) return false;
-  return sameUuid(uuid, stored) && sameUuid(assumedUuid(peer), assumed);
+  return holdsUuid(uuid, stored) && sameUuid(assumedUuid(peer), assumed);
 }

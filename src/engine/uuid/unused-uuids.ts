@@ -5,7 +5,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
-import { weakNodes } from '../facts/derived';
+import { hasDisk, weakNodes } from '../facts/derived';
 import { follows } from '../facts/node-data';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
 import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
@@ -79,9 +79,7 @@ function storePredecessor(device: Device, predecessor: bigint): void {
 export function takeBackOnAttach(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
-  const reports = device.peerDevices.flatMap(({ now, uuids }) =>
-    now.repl > ReplicationState.Off && now.pdsk >= DiskState.Inconsistent ? (uuids ?? []) : [],
-  );
+  const reports = device.peerDevices.flatMap(({ now, uuids }) => (hasDisk(now) ? (uuids ?? []) : []));
   const isKnown = (uuid: bigint): boolean =>
     sameUuid(uuid, device.exposedUuid) || reports.some((report) => relationTo(report, uuid) !== 'unknown');
   if (sameUuid(predecessor, device.exposedUuid) || (isKnown(predecessor) && !isKnown(currentUuidOf(device))))
