@@ -4,7 +4,9 @@ import { sameUuid } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
 import { hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 import { isAsItWasLost } from '../uuid/unstored-uuid';
+import { holdsUuid } from '../uuid/uuid-entries';
 import { setsAllBits } from './bitmap-effects';
+import { bitmapUuidFor } from './compare-uuids';
 import { type View } from './handshake-view';
 import { type Rule, source, type Strategy, target } from './strategy';
 
@@ -15,7 +17,7 @@ export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isComp
   if ((view.peer.flags & OWN_UUID_FLAGS) === 0n) return strategy;
   // Only the source knows whether a full sync is needed. If so, it sets all bits and sends them.
   if (strategy.kind === 'target' && strategy.how === 'set-bitmap') return target('use-bitmap');
-  if (strategy.kind !== 'source' || !setsAllBits(view.peerDevice, strategy)) return strategy;
+  if (!setsAllBits(view.peerDevice, strategy)) return strategy;
   return isCompared || bitmapsCover(view) ? source('use-bitmap') : strategy;
 }
 
@@ -26,7 +28,7 @@ function bitmapsCover({ peerDevice, self, peer }: View): boolean {
   const lineage = { currentUuid: peer.current, historyUuids: peer.history, bitmapUuids: peer.bitmap };
   if (hasBeenThroughBasis(peerDevice, lineage)) return true;
   // A sync target's bitmap UUID for us is the UUID that it had when that resync began.
-  return isAsItWasLost(peerDevice, (isTarget ? peer.bitmap[self.nodeId] : peer.current) ?? 0n, peer.flags);
+  return isAsItWasLost(peerDevice, isTarget ? bitmapUuidFor(peer, self) : peer.current, peer.flags);
 }
 
 /**
@@ -35,9 +37,8 @@ function bitmapsCover({ peerDevice, self, peer }: View): boolean {
  */
 export function afterUnheardEnd({ peerDevice, self, peer }: View, rule: Rule): Strategy | undefined {
   const { mayHaveReached, rsStartUuid } = peerDevice.known;
-  if (rule === 'history-self' && mayHaveReached !== 0n && sameUuid(peer.current, mayHaveReached))
-    return source('use-bitmap');
-  const forUs = peer.bitmap[self.nodeId] ?? 0n;
+  if (rule === 'history-self' && holdsUuid(mayHaveReached, peer.current)) return source('use-bitmap');
+  const forUs = bitmapUuidFor(peer, self);
   const isFromStart = readBitmapUuid(forUs) === 'behind' && sameUuid(forUs, rsStartUuid);
   return rule === 'history-peer' && isFromStart ? target('use-bitmap') : undefined;
 }

@@ -38,7 +38,7 @@ export function prepareBitmap(peerDevice: PeerDevice, strategy: Strategy, curren
 function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {
   const { device, bitmapSlot, peerNodeId } = peerDevice;
   const superblock = superblockOf(device);
-  const own = device.backing?.slotOf(node) ?? -1;
+  const own = slotOf(superblock, node).bitmapIndex;
   if (setsAllBits(peerDevice, { kind: 'source', how: 'copy-other-bitmap', node })) {
     const why = own >= 0 ? 'some were cleared for' : 'day0 bm not available';
     logLine(peerDevice, 'info', `Setting all bitmap bits, ${why} node_id=${node}`);
@@ -57,9 +57,10 @@ function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): vo
 
 /** As sync source: would `prepareBitmap` set all bits? */
 export function setsAllBits({ device, peerNodeId }: PeerDevice, strategy: Strategy): boolean {
-  if (strategy.kind !== 'source' || device.backing === undefined) return false;
+  if (strategy.kind !== 'source') return false;
   if (strategy.how !== 'copy-other-bitmap') return strategy.how === 'set-bitmap';
-  if (device.backing.slotOf(strategy.node) < 0) return unusedBitmapIndex(device.backing.superblock) < 0;
+  const superblock = superblockOf(device);
+  if (slotOf(superblock, strategy.node).bitmapIndex < 0) return unusedBitmapIndex(superblock) < 0;
   return slotsWithSameUuid(device, strategy.node, peerNodeId).some((slot) => isPartialSlot(device, slot));
 }
 

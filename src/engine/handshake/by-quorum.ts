@@ -2,7 +2,7 @@
 import { isExclusive } from '../../control/contract/quorum';
 import { DiskState, Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
-import { authoritativeNodes } from '../facts/derived';
+import { authoritativeNodes, hasUpToDatePeerDisk } from '../facts/derived';
 import { wantsBitmap } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { type ComparedNode } from './compare-uuids';
@@ -29,7 +29,7 @@ export function sideByQuorum(view: View): Side {
   return weServe(view) ? 'source' : 'target';
 }
 
-/** A side has lost, by quorum or by `--discard-my-data`, and none that has has a Primary of its own, which would outdate the source. */
+/** Quorum or `--discard-my-data` names a victim, and no victim is connected to a Primary of its own, which would outdate the source. */
 export function hasStableLoser(view: View): boolean {
   const { self, peer } = view;
   const outvoted = { source: peer, target: self, undecided: undefined }[sideByQuorum(view)];
@@ -58,6 +58,6 @@ export function attachesBesideLoser(view: View): boolean {
   const { resource, device, session } = view.peerDevice;
   if (!view.attach || !resource.usesQuorum || (view.peer.flags & OWN_UUID_FLAGS) === 0n) return false;
   if (view.peerRole === Role.Primary) return session.peerQuorate && view.ownDiskAsSeen === DiskState.Outdated;
-  const hasSource = device.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
+  const hasSource = hasUpToDatePeerDisk(device);
   return resource.isPrimary && device.now.haveQuorum && hasSource && view.peerDisk === DiskState.Outdated;
 }

@@ -2,9 +2,19 @@
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
-import { sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { sameUuid } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
-import { type Decision, NO_SYNC, type Rule, source, type Strategy, type SyncHow, target } from './strategy';
+import { holdsUuid, uuidAt } from '../uuid/uuid-entries';
+import {
+  type Decision,
+  NO_SYNC,
+  type Rule,
+  source,
+  sourceIf,
+  type Strategy,
+  type SyncHow,
+  target,
+} from './strategy';
 
 /** One side as the comparison sees it. */
 export interface ComparedNode {
@@ -26,16 +36,19 @@ export interface Comparison {
   readonly peerMissedEnd: boolean;
 }
 
-const currentOf = ({ current }: ComparedNode): bigint =>
-  sameUuid(current, 0n) ? UUID_JUST_CREATED : withoutPrimaryBit(current);
-const isFresh = (node: ComparedNode): boolean => currentOf(node) === UUID_JUST_CREATED;
+const isFresh = ({ current }: ComparedNode): boolean =>
+  sameUuid(current, 0n) || sameUuid(current, UUID_JUST_CREATED);
 const has = (node: ComparedNode, flag: bigint): boolean => (node.flags & flag) !== 0n;
 const inHistory = (uuid: bigint, history: readonly bigint[]): boolean =>
-  history.some((entry) => entry !== 0n && sameUuid(entry, uuid));
+  history.some((entry) => holdsUuid(entry, uuid));
+
+/** The bitmap UUID that `node` has for `other`. */
+export const bitmapUuidFor = (node: ComparedNode, other: ComparedNode): bigint =>
+  uuidAt(node.bitmap, other.nodeId);
 
 /** The first node other than `except` with this bitmap UUID, or -1. */
 export const nodeWithBitmapUuid = (bitmap: readonly bigint[], uuid: bigint, except: number): number =>
-  bitmap.findIndex((entry, node) => node !== except && entry !== 0n && sameUuid(entry, uuid));
+  bitmap.findIndex((entry, node) => node !== except && holdsUuid(entry, uuid));
 
 const decide = (rule: Rule, strategy: Strategy): Decision => ({ rule, strategy });
 
@@ -59,6 +72,7 @@ function compareEqual(comparison: Comparison): Decision {
   if (comparison.sourceMissedEnd) return decide('sync-source-missed-finish', source('use-bitmap'));
   if (comparison.peerMissedEnd) return decide('sync-target-peer-missed-finish', target('use-bitmap'));
   const reconnect = { self: has(self, UUID_FLAG.RECONNECT), peer: has(peer, UUID_FLAG.RECONNECT) };
+  const bothReconnect = reconnect.self && reconnect.peer;
   const crashed = { self: hasLastWrites(self), peer: hasLastWrites(peer) };
   const lost = {
     self: has(self, UUID_FLAG.PRIMARY_LOST_QUORUM),
@@ -66,15 +80,15 @@ function compareEqual(comparison: Comparison): Decision {
   };
   const { resyncsEqualUuids, prefersCrashedPrimary } = capabilitiesOf(protocol);
   const keptRule: Rule = resyncsEqualUuids ? 'lost-quorum' : 'reconnected';
-  if (resyncsEqualUuids && reconnect.self && reconnect.peer) return decide('reconnected', NO_SYNC);
+  if (resyncsEqualUuids && bothReconnect) return decide('reconnected', NO_SYNC);
   if (prefersCrashedPrimary && wireProtocol !== 'C' && crashed.self !== crashed.peer) {
-    return decide('crashed-primary', crashed.self ? source('use-bitmap') : target('use-bitmap'));
+    return decide('crashed-primary', sourceIf(crashed.self, 'use-bitmap'));
   }
   if (lost.self || lost.peer) {
     const isSource = lost.self && lost.peer ? resolveConflicts : lost.self;
-    return decide('lost-quorum', isSource ? source('if-both-failed') : target('if-both-failed'));
+    return decide('lost-quorum', sourceIf(isSource, 'if-both-failed'));
   }
-  if (reconnect.self && reconnect.peer) return decide('reconnected', NO_SYNC);
+  if (bothReconnect) return decide('reconnected', NO_SYNC);
   const survived = { self: reconnect.self && crashed.peer, peer: reconnect.peer && crashed.self };
   if (survived.self && !lacksWrites(self)) return decide(keptRule, source('if-both-failed'));
   if (survived.peer && !lacksWrites(peer)) return decide(keptRule, target('if-both-failed'));
@@ -82,31 +96,32 @@ function compareEqual(comparison: Comparison): Decision {
     return decide(keptRule, NO_SYNC);
   if (crashed.self) {
     const yields = crashed.peer && resolveConflicts;
-    return decide('both-off', yields ? target('if-both-failed') : source('if-both-failed'));
+    return decide('both-off', sourceIf(!yields, 'if-both-failed'));
   }
   return decide('both-off', crashed.peer ? target('if-both-failed') : NO_SYNC);
 }
 
 function compareDifferent(comparison: Comparison): Decision {
   const { self, peer } = comparison;
-  const own = currentOf(self);
-  const theirs = currentOf(peer);
-  const peersForMe = peer.bitmap[self.nodeId] ?? 0n;
-  const mineForPeer = self.bitmap[peer.nodeId] ?? 0n;
-  if (peersForMe !== 0n && sameUuid(own, peersForMe)) return decide('bitmap-peer', target('use-bitmap'));
+  const own = self.current;
+  const theirs = peer.current;
+  const peersForMe = bitmapUuidFor(peer, self);
+  const mineForPeer = bitmapUuidFor(self, peer);
+  if (holdsUuid(peersForMe, own)) return decide('bitmap-peer', target('use-bitmap'));
   const peerSlot = nodeWithBitmapUuid(peer.bitmap, own, self.nodeId);
   if (peerSlot >= 0)
     return decide('bitmap-peer-other', { kind: 'target', how: 'clear-bitmap', node: peerSlot });
-  if (mineForPeer !== 0n && sameUuid(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
+  if (holdsUuid(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
   const ownSlot = nodeWithBitmapUuid(self.bitmap, theirs, self.nodeId);
   if (ownSlot >= 0)
     return decide('bitmap-self-other', { kind: 'source', how: 'copy-other-bitmap', node: ownSlot });
   const knownToPeer = inHistory(own, peer.history);
   const knownToMe = inHistory(theirs, self.history);
-  if (knownToPeer && !knownToMe) return decide('history-peer', target(resyncOfAncestor(peersForMe, self)));
-  if (knownToMe && !knownToPeer) return decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
-  if (mineForPeer !== 0n && sameUuid(mineForPeer, peersForMe))
-    return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
+  if (knownToPeer !== knownToMe)
+    return knownToPeer
+      ? decide('history-peer', target(resyncOfAncestor(peersForMe, self)))
+      : decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
+  if (holdsUuid(mineForPeer, peersForMe)) return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   if (isStillBlank(self, peer)) return decide('just-created-self', target('set-bitmap'));
   if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));
   const common =
@@ -117,7 +132,7 @@ function compareDifferent(comparison: Comparison): Decision {
 }
 /** The other node has had this node's bitmap UUID for it, so their data are related. A kernel module compares only the history UUIDs. */
 function hasLeftAt(node: ComparedNode, other: ComparedNode): boolean {
-  const uuid = node.bitmap[other.nodeId] ?? 0n;
+  const uuid = bitmapUuidFor(node, other);
   const isReal = readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, UUID_JUST_CREATED);
   return isReal && inHistory(uuid, other.history) && [node, other].every((one) => has(one, OWN_UUID_FLAGS));
 }

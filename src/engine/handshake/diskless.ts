@@ -1,5 +1,5 @@
 /** The handshake of a diskless node: does the peer have the UUID that we have exposed? (engine.md 5.12) */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isDetached } from '../facts/data-trust';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
@@ -12,7 +12,9 @@ import { nodeBit } from '../node-mask';
 import { sendCurrentUuid } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { yieldToNewerData } from '../state/force-secondary';
+import { isDiskful } from '../uuid/receive-new-current';
 import { exposeEquivalent } from '../uuid/unused-uuids';
+import { holdsUuid } from '../uuid/uuid-entries';
 
 /** Returns the disk state that the peer counts as, or how the connect attempt ends. */
 export function disklessHandshake(
@@ -22,7 +24,7 @@ export function disklessHandshake(
   const { device, resource, uuids } = peerDevice;
   const { role } = resource.now;
   const exposed = device.exposedUuid;
-  const peer = uuids?.currentUuid ?? 0n;
+  const peer = peerDevice.peerUuid;
   logLine(peerDevice, 'info', `my exposed UUID: ${hex16(exposed)}`);
   logLine(peerDevice, 'info', `peer's current UUID: ${hex16(peer)}`);
   if (uuids === undefined) return peerDisk;
@@ -106,11 +108,7 @@ export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskSta
 /** A Primary without any data meets a disk with a newer current UUID. That disk cannot become UpToDate while we are Primary. */
 export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, uuids } = peerDevice;
-  if (
-    resource.now.role !== Role.Primary ||
-    !isDetached(device.now.disk) ||
-    (device.hasData && device.now.haveQuorum)
-  )
+  if (!resource.isPrimary || !isDetached(device.now.disk) || (device.hasData && device.now.haveQuorum))
     return false;
   if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
   const ours = equivalentUuids(device);
@@ -121,31 +119,22 @@ export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): bool
 
 /** A node that still has `former` may not reach the peer with newer data: we send it the new UUID, which makes it Outdated. */
 function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid: bigint): void {
-  for (const other of device.peerDevices) {
-    const { now, uuids } = other;
-    if (other.peerNodeId === peerNodeId || now.repl < ReplicationState.Established) continue;
-    if (now.pdsk > DiskState.Diskless && sameUuid(uuids?.currentUuid ?? 0n, former))
+  for (const other of device.peerDevices)
+    if (other.peerNodeId !== peerNodeId && isDiskful(other) && sameUuid(other.peerUuid, former))
       sendCurrentUuid(other, uuid, nodeBit(other.peerNodeId));
-  }
 }
 
 /** The peer has our exposed UUID, but may lack writes that it acknowledged under it. */
 function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
   const { device, resource } = peerDevice;
   const lostDisk = resource.now.role === Role.Primary && !device.options.intentionalDiskless;
-  return (
-    lostDisk &&
-    device.exposedUuid !== 0n &&
-    sameUuid(device.exposedUuid, peer) &&
-    mayLackAcknowledged(peerDevice)
-  );
+  return lostDisk && holdsUuid(device.exposedUuid, peer) && mayLackAcknowledged(peerDevice);
 }
 
 /** Another node that we have met has this UUID as a bitmap UUID. */
 const isAncestor = (peerDevice: PeerDevice, uuid: bigint): boolean =>
   peerDevice.device.peerDevices.some(
-    (other) =>
-      other !== peerDevice && other.uuids?.bitmapUuids.some((older) => older !== 0n && sameUuid(older, uuid)),
+    (other) => other !== peerDevice && other.uuids?.bitmapUuids.some((older) => holdsUuid(older, uuid)),
   );
 
 /**

@@ -1,8 +1,8 @@
 /** A disk that is behind a diskless Primary looks for a peer with the Primary's UUID (engine.md 5.12). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { mayReturnToUpToDate } from '../facts/data-trust';
 import { isOrBecomesSyncTarget, isSyncTarget } from '../facts/derived';
+import { servesData } from '../facts/node-data';
 import { type Device, type PeerDevice } from '../model/objects';
 import { targetRunOf } from '../model/resync-run';
 import { committedDevice } from '../model/state-change';
@@ -15,9 +15,9 @@ import { strategyWhileConnected } from './sync-handshake';
 
 const PREFERENCE_AS_TARGET = { 'if-both-failed': 4, 'use-bitmap': 3, 'set-bitmap': 2, 'clear-bitmap': 1 };
 
-/** Ranks a strategy, the higher the better; 0: of no use. */
-function preference(strategy: Strategy): number {
-  if (strategy.kind === 'no-sync') return 5;
+/** Ranks a strategy, the higher the better; 0: of no use, as is a peer with our own data while we are `behind`. */
+function preference(strategy: Strategy, behind: boolean): number {
+  if (strategy.kind === 'no-sync') return behind ? 0 : 5;
   return strategy.kind === 'target' ? PREFERENCE_AS_TARGET[strategy.how] : 0;
 }
 
@@ -26,12 +26,10 @@ export function tryToGetResync(device: Device): void {
   let best: { readonly peer: PeerDevice; readonly strategy: Strategy; readonly rank: number } | undefined;
   const behind = !mayReturnToUpToDate(committedDevice(device), 'new');
   for (const peer of device.peerDevices) {
-    if (peer.now.pdsk !== DiskState.UpToDate || peer.now.repl < ReplicationState.Established) continue;
+    if (!servesData(peer)) continue;
     const strategy = strategyWhileConnected(peer);
     if (strategy === undefined) continue;
-    // A peer whose data are as old as ours is of no use.
-    if (strategy.kind === 'no-sync' && behind) continue;
-    const rank = preference(strategy);
+    const rank = preference(strategy, behind);
     if (rank > (best?.rank ?? 0)) best = { peer, strategy, rank };
   }
   if (best === undefined) return;

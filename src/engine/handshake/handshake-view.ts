@@ -11,8 +11,9 @@ import { outOfSyncBits } from '../model/meta-data';
 import { hex, logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
+import { uuidAt } from '../uuid/uuid-entries';
 import { uuidFields } from '../uuid/uuid-log';
-import { type ComparedNode } from './compare-uuids';
+import { bitmapUuidFor, type ComparedNode } from './compare-uuids';
 
 /** The two sides of the comparison, and what else the policies look at. */
 export interface View {
@@ -46,7 +47,7 @@ export function makeView(
   attach: boolean,
 ): View | undefined {
   const { device, uuids } = peerDevice;
-  const { superblock } = device.backing ?? {};
+  const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined) return undefined;
   const disk = peerDevice.session.initialStateSent ? peerDevice.announced.disk : device.now.disk;
   const fromMetadata = diskStateFromMetadata(committedDevice(device), 'old');
@@ -88,7 +89,7 @@ export function announcementOutdated(view: View): boolean {
     logLine(peerDevice, 'info', 'Initial UUIDs and state not sent yet. Not verifying');
     return false;
   }
-  const bitmap = self.bitmap[peerDevice.peerNodeId] ?? 0n;
+  const bitmap = bitmapUuidFor(self, view.peer);
   const { announced, connection } = peerDevice;
   const changes: string[] = [];
   if (!sameUuid(self.current, announced.currentUuid))
@@ -97,7 +98,7 @@ export function announcementOutdated(view: View): boolean {
     changes.push(
       `My bitmap UUID changed during handshake. 0x${hex(announced.bitmapUuid)} to 0x${hex(bitmap)}`,
     );
-  if (changes.length === 0 && announced.formerUuid !== (self.history[0] ?? 0n))
+  if (changes.length === 0 && announced.formerUuid !== uuidAt(self.history, 0))
     changes.push('My former UUIDs changed during handshake.');
   if (changes.length === 0 && turnedInconsistent(peerDevice))
     changes.push('My disk became Inconsistent during handshake.');
@@ -115,11 +116,11 @@ const turnedInconsistent = ({ announced, device }: PeerDevice): boolean =>
 
 export function logComparison(view: View): void {
   const { peerDevice } = view;
-  const line = (name: string, node: ComparedNode, other: number, bits: number): void => {
-    const uuids = uuidFields(node.current, node.bitmap[other] ?? 0n, node.history);
+  const line = (name: string, node: ComparedNode, other: ComparedNode, bits: number): void => {
+    const uuids = uuidFields(node.current, bitmapUuidFor(node, other), node.history);
     logLine(peerDevice, 'info', `${name} ${uuids} bits:${bits} flags:${hex(node.flags & ~OWN_UUID_FLAGS)}`);
   };
   logLine(peerDevice, 'info', 'drbd_sync_handshake:');
-  line('self', view.self, view.peer.nodeId, view.selfBits);
-  line('peer', view.peer, view.self.nodeId, view.peerBits);
+  line('self', view.self, view.peer, view.selfBits);
+  line('peer', view.peer, view.self, view.peerBits);
 }

@@ -6,10 +6,10 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf, hasReconcileHold } from '../facts/data-trust';
+import { currentUuidOf, hasReconcileHold, isKnownDisk } from '../facts/data-trust';
 import { isStable, isSyncSource, weakNodes } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
-import { outOfSyncBits, writeBitmap } from '../model/meta-data';
+import { outOfSyncBits, slotOf, superblockOf, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import {
   type Connection,
@@ -34,6 +34,7 @@ import { notePosition } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { askCluster } from '../twopc/ask-cluster';
 import { leaveIfDiskHangs } from '../twopc/hanging-disk';
+import { holdsUuid, uuidAt } from '../uuid/uuid-entries';
 import { expectBitmap } from './expect-bitmap';
 
 /** Milliseconds between two checks for a disk that hangs. */
@@ -87,9 +88,7 @@ function tellOthersOfLostPrimary(lost: Connection, primary: LostPrimary): void {
   primary.stage = 'told';
   for (const other of lost.resource.connections) {
     if (other === lost || other.now.cstate !== ConnectionState.Connected) continue;
-    const diskful = other.peerDevices.filter(
-      (peer) => peer.now.pdsk >= DiskState.Inconsistent && peer.now.pdsk !== DiskState.DUnknown,
-    );
+    const diskful = other.peerDevices.filter(({ now }) => isKnownDisk(now.pdsk));
     if (!other.peerDevices.some(wantsBitmap)) continue;
     const hasToldBefore = hasNode(primary.lostBeforeBy, other.peerNodeId);
     for (const peerDevice of diskful) {
@@ -117,8 +116,7 @@ export function primaryCameBack(connection: Connection): void {
   const { resource, lostPrimary } = connection;
   connection.lostPrimary = undefined;
   if (lostPrimary === undefined && connection.now.peerRole !== Role.Primary) return;
-  const pending = resource.connections.filter(({ peerDevices }) => forgetPending(peerDevices));
-  if (pending.length > 0) settled(resource);
+  if (forgetPending(resource.connections.flatMap(({ peerDevices }) => peerDevices))) settled(resource);
 }
 
 export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DAGTAG'>): void {
@@ -174,13 +172,12 @@ type Direction = 'source' | 'target' | 'equal' | 'incomparable';
 
 function byUuids(peerDevice: PeerDevice): Direction {
   const { device, uuids, resource } = peerDevice;
-  const superblock = device.backing?.superblock;
-  if (superblock === undefined || uuids === undefined) return 'incomparable';
+  if (uuids === undefined) return 'incomparable';
+  const superblock = superblockOf(device);
   if (sameUuid(superblock.currentUuid, uuids.currentUuid)) return 'equal';
-  const mine = superblock.peers[peerDevice.peerNodeId]?.bitmapUuid ?? 0n;
-  if (mine !== 0n && sameUuid(mine, uuids.currentUuid)) return 'source';
-  const theirs = uuids.bitmapUuids[resource.nodeId] ?? 0n;
-  return theirs !== 0n && sameUuid(theirs, superblock.currentUuid) ? 'target' : 'incomparable';
+  if (holdsUuid(slotOf(superblock, peerDevice.peerNodeId).bitmapUuid, uuids.currentUuid)) return 'source';
+  const theirs = uuidAt(uuids.bitmapUuids, resource.nodeId);
+  return holdsUuid(theirs, superblock.currentUuid) ? 'target' : 'incomparable';
 }
 
 const isComparable = ({ now, device }: PeerDevice): boolean =>
@@ -209,8 +206,10 @@ function comparePositions(connection: Connection, lost: Connection, dagtag: numb
   if (withDisks.length === 0 || !withDisks.every(isComparable)) return settle(connection);
   let direction = commonDirection(withDisks);
   if (direction === 'incomparable') return settle(connection);
-  if (direction === 'equal' && offset !== 0) direction = offset > 0 ? 'source' : 'target';
-  if (direction === 'equal') return withoutResync(connection, lost, withDisks, offset);
+  if (direction === 'equal') {
+    if (offset === 0) return withoutResync(connection, lost, withDisks);
+    direction = offset > 0 ? 'source' : 'target';
+  }
   resync(connection, lost, withDisks, direction, offset);
   if (direction === 'target') notePosition(lost, dagtag);
 }
@@ -234,14 +233,8 @@ function resync(
   if (refused.length > 0) settle(connection);
 }
 
-function withoutResync(
-  connection: Connection,
-  lost: Connection,
-  peerDevices: readonly PeerDevice[],
-  offset: number,
-): void {
-  const text = `No reconciliation resync even though '${lost.name}' disappeared. (o=${offset})`;
-  logLine(connection, 'info', text);
+function withoutResync(connection: Connection, lost: Connection, peerDevices: readonly PeerDevice[]): void {
+  logLine(connection, 'info', `No reconciliation resync even though '${lost.name}' disappeared. (o=0)`);
   for (const peerDevice of peerDevices) {
     const { device, bitmapSlot } = peerDevice;
     // Bits that are older than the Primary's last writes are yet to be resynced.

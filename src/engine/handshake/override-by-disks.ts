@@ -2,8 +2,9 @@
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
+import { isKnownDisk } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
-import { type ComparedNode, nodeWithBitmapUuid } from './compare-uuids';
+import { bitmapUuidFor, type ComparedNode, nodeWithBitmapUuid } from './compare-uuids';
 import { type Decision, isResync, type Strategy } from './strategy';
 
 export interface DiskView {
@@ -32,11 +33,8 @@ function applies(decision: Decision, { own, peer }: DiskView, protocol: number):
   if (!capabilitiesOf(protocol).ranksDisks) {
     return (rule === 'both-off' || strategy.kind === 'no-sync') && oneInconsistent;
   }
-  if (own === peer || own < DiskState.Inconsistent || peer < DiskState.Inconsistent) return false;
-  if (peer === DiskState.DUnknown) return false;
-  const ifBothFailed = isResync(strategy) && strategy.how === 'if-both-failed';
-  const weakRule = rule === 'reconnected' || rule === 'lost-quorum' || rule === 'both-off';
-  if (weakRule && ifBothFailed) return true;
+  if (own === peer || own < DiskState.Inconsistent || !isKnownDisk(peer)) return false;
+  if (isResync(strategy)) return strategy.how === 'if-both-failed';
   return strategy.kind === 'no-sync' && oneInconsistent;
 }
 
@@ -44,7 +42,7 @@ function applies(decision: Decision, { own, peer }: DiskView, protocol: number):
 function resyncBetween(kind: 'source' | 'target', source: ComparedNode, target: ComparedNode): Strategy {
   const useBitmap: Strategy = { kind, how: 'use-bitmap' };
   if ((target.flags & UUID_FLAG.SYNC_TARGET) === 0n) return useBitmap;
-  const wanted = target.bitmap[source.nodeId] ?? 0n;
+  const wanted = bitmapUuidFor(target, source);
   if (sameUuid(wanted, source.current) && sameUuid(wanted, target.current)) return useBitmap;
   const node = nodeWithBitmapUuid(source.bitmap, wanted, source.nodeId);
   if (node < 0) return { kind, how: 'set-bitmap' };

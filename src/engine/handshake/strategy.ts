@@ -43,6 +43,7 @@ export interface Decision {
 export const NO_SYNC: Strategy = { kind: 'no-sync' };
 export const source = (how: SyncHow): Strategy => ({ kind: 'source', how });
 export const target = (how: SyncHow): Strategy => ({ kind: 'target', how });
+export const sourceIf = (isSource: boolean, how: SyncHow): Strategy => (isSource ? source(how) : target(how));
 
 /** `source-use-bitmap`, `no-sync`, ...: as in log lines. */
 export function strategyName(strategy: Strategy): string {
@@ -51,6 +52,8 @@ export function strategyName(strategy: Strategy): string {
 }
 
 export const isResync = (strategy: Strategy) => 'how' in strategy;
+/** The nodes can be connected, with or without a resync. */
+export const isResolved = (strategy: Strategy) => strategy.kind === 'no-sync' || isResync(strategy);
 export const isSource = (strategy: Strategy): boolean => strategy.kind === 'source';
 export const isTarget = (strategy: Strategy): boolean => strategy.kind === 'target';
 export const isSplitBrain = (strategy: Strategy): boolean =>
@@ -59,5 +62,5 @@ export const isSplitBrain = (strategy: Strategy): boolean =>
 /** The same sync in the other direction; undefined where there is none. */
 export function reversed(strategy: Strategy): Strategy | undefined {
   if (!isResync(strategy) || 'node' in strategy) return undefined;
-  return isSource(strategy) ? target(strategy.how) : source(strategy.how);
+  return sourceIf(isTarget(strategy), strategy.how);
 }

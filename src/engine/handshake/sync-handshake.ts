@@ -5,7 +5,6 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
-import { predecessorOfUnused } from '../facts/unused-uuid';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
@@ -23,6 +22,7 @@ import { announcementOutdated, logComparison, makeView, type View } from './hand
 import { overrideByDisks } from './override-by-disks';
 import {
   type Decision,
+  isResolved,
   isResync,
   isSource,
   isSplitBrain,
@@ -84,7 +84,7 @@ export function compareWhileConnected(
     if (pdsk === DiskState.UpToDate) strategy = target('use-bitmap');
     else if (view.ownDisk === DiskState.UpToDate) strategy = source('use-bitmap');
   }
-  if (strategy.kind !== 'no-sync' && !isResync(strategy)) {
+  if (!isResolved(strategy)) {
     logLine(peerDevice, 'info', `Unexpected result of handshake() ${strategyName(strategy)}!`);
     return undefined;
   }
@@ -161,12 +161,12 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.usesQuorum;
   if (isSaid(UUID_FLAG.SYNC_TARGET)) return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
+  if (attach || rule !== 'history-both') return false;
   // One of the two has withdrawn the other's UUID, and the next resync or promotion gives it a later one.
   const isFormer = (one: ComparedNode, other: ComparedNode): boolean =>
     other.history.some((uuid) => sameUuid(uuid, one.current));
-  if (usesQuorum && rule === 'history-both' && isFormer(self, peer) && isFormer(peer, self)) return !attach;
+  if (usesQuorum && isFormer(self, peer) && isFormer(peer, self)) return true;
   const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
-  if (attach || rule !== 'history-both') return false;
   if (bothSay(UUID_FLAG.STABLE)) return bothSay(UUID_FLAG.INCONSISTENT);
   // Their Primary has not resolved it.
   if (isSplitBrain(strategy) && sharesPrimary(view) && sideByQuorum(view) !== 'undecided') return false;
@@ -175,7 +175,7 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
 
 /** The peer compared first, and its request to retry overtook its state. We compare now, or we would offer the same UUID forever. */
 export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskState, peerRole: Role): void {
-  if (predecessorOfUnused(peerDevice.device) === undefined || peerDisk < DiskState.Negotiating) return;
+  if (peerDisk < DiskState.Negotiating) return;
   const view = makeView(peerDevice, peerDisk, peerRole, false);
   if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackOnDisk(peerDevice.device);
 }
@@ -221,7 +221,7 @@ function askForPeersBits({ peerDevice, peerBits, peerDisk }: View): void {
 export function conclude(view: View, strategy: Strategy): HandshakeResult {
   const { peerDevice } = view;
   if (strategy.kind === 'retry-connect') return 'retry';
-  if (strategy.kind !== 'no-sync' && !isResync(strategy)) return 'disconnect';
+  if (!isResolved(strategy)) return 'disconnect';
   if (peerDevice.connection.dryRun && !view.attach) {
     const sync =
       strategy.kind === 'no-sync'

@@ -17,7 +17,7 @@ import {
   sideByQuorum,
   waitsForQuorum,
 } from './by-quorum';
-import { type ComparedNode } from './compare-uuids';
+import { bitmapUuidFor, type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
 import { resolveSplitBrain } from './split-brain';
@@ -31,6 +31,7 @@ import {
   reversed,
   type Rule,
   source,
+  sourceIf,
   type Strategy,
   strategyName,
   target,
@@ -43,9 +44,9 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   if (unsolvable !== undefined) return unsolvable;
   let strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
   if (view.attach && strategy.kind === 'split-brain-auto-recover')
-    strategy = replaceInconsistent(view) ?? strategy;
+    strategy = replaceInconsistent(view, strategy);
   if (strategy.kind === 'split-brain-auto-recover' || (isSplitBrain(strategy) && attachesBesideLoser(view)))
-    strategy = whileUnstable(view) ?? strategy;
+    strategy = whileUnstable(view, strategy);
   if (isSplitBrain(strategy)) strategy = solveSplitBrain(view, strategy);
   if (!view.attach) strategy = discardMyData(view, strategy);
   strategy = refuseTargetAsPrimary(view, strategy, decision.rule);
@@ -56,20 +57,20 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
  * A disk is attached beside a Primary with another UUID. Because of that Primary it never becomes stable, and without a resync it would
  * count as UpToDate. If it is Inconsistent it has nothing to lose, so it becomes the sync target.
  */
-function replaceInconsistent({ self, peer }: View): Strategy | undefined {
+function replaceInconsistent({ self, peer }: View, found: Strategy): Strategy {
   const isGood = ({ flags }: ComparedNode): boolean =>
     (flags & (UUID_FLAG.STABLE | UUID_FLAG.INCONSISTENT)) === UUID_FLAG.STABLE;
   const isInconsistent = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.INCONSISTENT) !== 0n;
   if (isInconsistent(self) && isGood(peer)) return target('use-bitmap');
   if (isInconsistent(peer) && isGood(self)) return source('use-bitmap');
-  return undefined;
+  return found;
 }
 
 /** A split brain beside a Primary is ignored. Not under quorum: once connected, each side would be a vote for the other's data. */
-function whileUnstable(view: View): Strategy | undefined {
+function whileUnstable(view: View, found: Strategy): Strategy {
   const { peerDevice, self, peer, attach } = view;
-  if ((self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n) return undefined;
-  if (waitsForQuorum(view)) return hasStableLoser(view) ? undefined : awaitQuorum(peerDevice);
+  if ((self.flags & peer.flags & UUID_FLAG.STABLE) !== 0n) return found;
+  if (waitsForQuorum(view)) return hasStableLoser(view) ? found : awaitQuorum(peerDevice);
   const text = attach
     ? 'Ignoring split-brain during attach: at least one side unstable'
     : 'Ignore Split-Brain, for now, at least one side unstable';
@@ -116,6 +117,8 @@ export function refuseUnrelatedData(peerDevice: PeerDevice): Strategy {
   return { kind: 'unrelated-data' };
 }
 
+const duringAttach = ({ attach }: View): string => (attach ? ' during attach' : '');
+
 export function solveSplitBrain(view: View, found: Strategy): Strategy {
   const { peerDevice } = view;
   const { connection } = peerDevice;
@@ -125,25 +128,28 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   const ambiguous = found.kind === 'split-brain-disconnect';
   let strategy: Strategy = found;
   if (!ambiguous || options.alwaysAsbp || (waitsForQuorum(view) && sideByQuorum(view) !== 'undecided'))
-    strategy = automatically(view, ambiguous) ?? found;
+    strategy = automatically(view, found, ambiguous);
   const self = connection.discardMyData;
   const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
   if (isSplitBrain(strategy) && self !== peer && !view.attach) {
-    strategy = { kind: self ? 'target' : 'source', how: ambiguous ? 'set-bitmap' : 'use-bitmap' };
+    strategy = sourceIf(peer, ambiguous ? 'set-bitmap' : 'use-bitmap');
     const sync = ambiguous ? 'Full sync' : 'Sync';
     const from = self ? 'peer' : 'this';
     logLine(peerDevice, 'warning', `Split-Brain detected, manually solved. ${sync} from ${from} node`);
   }
   if (!isSplitBrain(strategy)) return strategy;
   if (isDecidedLater(view)) return awaitQuorum(peerDevice);
-  const when = view.attach ? ' during attach' : '';
-  logLine(peerDevice, 'alert', `Split-Brain detected${when} but unresolved, dropping connection!`);
+  logLine(
+    peerDevice,
+    'alert',
+    `Split-Brain detected${duringAttach(view)} but unresolved, dropping connection!`,
+  );
   noteDivergence(peerDevice, 'split-brain');
   runHelper('split-brain', peerDevice);
   return strategy;
 }
 
-function automatically(view: View, ambiguous: boolean): Strategy | undefined {
+function automatically(view: View, found: Strategy, ambiguous: boolean): Strategy {
   const { peerDevice } = view;
   const { connection, resource } = peerDevice;
   const selfPrimary = resource.now.role === Role.Primary;
@@ -157,8 +163,8 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
       afterSb2: connection.options.afterSb2pri,
       selfPrimary,
       peerPrimary,
-      selfWasPrimary: ((view.self.bitmap[view.peer.nodeId] ?? 0n) & 1n) === 1n,
-      peerWasPrimary: ((view.peer.bitmap[view.self.nodeId] ?? 0n) & 1n) === 1n,
+      selfWasPrimary: (bitmapUuidFor(view.self, view.peer) & 1n) === 1n,
+      peerWasPrimary: (bitmapUuidFor(view.peer, view.self) & 1n) === 1n,
       selfChanges: view.selfBits,
       peerChanges: view.peerBits,
       resolveConflicts: connection.resolveConflicts,
@@ -166,7 +172,7 @@ function automatically(view: View, ambiguous: boolean): Strategy | undefined {
     side = decision.side;
     if (decision.demoteFirst && !giveUpPrimary(peerDevice, primaries)) side = 'undecided';
   }
-  if (side === 'undecided') return undefined;
+  if (side === 'undecided') return found;
   const from = side === 'target' ? 'peer' : 'this';
   const text = view.attach
     ? `Split-Brain detected during attach, ${primaries} primary(ies), automatically resolved. Sync from ${from} node`
@@ -196,8 +202,8 @@ function discardMyData(view: View, strategy: Strategy): Strategy {
   const { peerDevice } = view;
   const self = peerDevice.connection.discardMyData;
   const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
-  const against = (isSource(strategy) && self && !peer) || (isTarget(strategy) && peer && !self);
-  if (!against) return strategy;
+  const isAgainst = self ? isSource(strategy) : isTarget(strategy);
+  if (self === peer || !isAgainst) return strategy;
   const other = reversed(strategy);
   const newSourceDisk = isSource(strategy) ? view.peerDisk : view.ownDisk;
   if (other === undefined || newSourceDisk <= DiskState.Inconsistent) {
@@ -230,9 +236,8 @@ export function refuseTargetAsPrimary(view: View, strategy: Strategy, rule?: Rul
     return source('use-bitmap');
   }
   if (rrConflict === 'call-pri-lost') runHelper('pri-lost', peerDevice);
-  const when = view.attach ? ' during attach' : '';
   if (rrConflict !== 'auto-discard')
-    logLine(peerDevice, 'error', `I shall become SyncTarget${when}, but I am primary!`);
+    logLine(peerDevice, 'error', `I shall become SyncTarget${duringAttach(view)}, but I am primary!`);
   noteVolumeRefusal(peerDevice, 'primary-is-older');
   if (rrConflict !== 'retry-connect') return { kind: 'disconnect' };
   yieldToNewerData(peerDevice);
