@@ -35,6 +35,9 @@ export class BadBlocks {
     private readonly sectors: number,
   ) {}
 
+  private get lost(): readonly LostRange[] {
+    return this.superblock.lostSectors ?? [];
+  }
   /** The first lost range that overlaps these sectors. */
   findLost(sector: number, sectors: number): LostRange | undefined {
     return this.superblock.lostSectors?.find(
@@ -48,7 +51,7 @@ export class BadBlocks {
   }
   /** The unreadable and the lost ranges, ascending. */
   ranges(): LostRange[] {
-    const all = [...(this.superblock.lostSectors ?? [])];
+    const all = [...this.lost];
     for (const { from, end } of this.unreadable?.runs(0) ?? []) {
       if (all.length >= MOST_LISTED) break;
       all.push(...between(from * 8, end * 8));
@@ -66,7 +69,7 @@ export class BadBlocks {
 
   /** Adds the ranges to the superblock in memory. False: it has no room for them. */
   addLost(ranges: readonly LostRange[]): boolean {
-    const before = this.superblock.lostSectors ?? [];
+    const before = this.lost;
     const lost = joined([...before, ...ranges]);
     const total = lost.reduce((sum, { sectors }) => sum + sectors, 0);
     if (lost.length > Math.max(before.length, MOST_LOST_RANGES) || total > MOST_LOST_SECTORS) return false;
@@ -78,7 +81,7 @@ export class BadBlocks {
     this.noteReadable(sector, sectors);
     if (this.findLost(sector, sectors) === undefined) return false;
     this.setLost(
-      (this.superblock.lostSectors ?? []).flatMap((lost) => [
+      this.lost.flatMap((lost) => [
         ...between(lost.sector, Math.min(sector, endOf(lost))),
         ...between(Math.max(lost.sector, sector + sectors), endOf(lost)),
       ]),

@@ -2,6 +2,7 @@
  * The bitmap of one device in memory, all slots. A set bit is a block of 4 KiB out of sync. On disk (metadata.md 5) a
  * bit may stand for a larger one, which is set out of sync if anything in it is. There the 32-bit words of all slots are
  * interleaved, so that a page of 4 KiB holds the same blocks for every peer.
+ * Slot -1 (a peer without one) reads as clear, and `setRange` ignores it.
  * Every change makes its page dirty; who writes pages, and when, is bitmap-writer.ts.
  */
 import { bitmapBits, bitmapWordIndex, bitmapWordsPerSlot } from '../../metadata/bitmap-geometry';
@@ -92,7 +93,7 @@ export class DeviceBitmap {
   }
   /** The slot gets a new bitmap UUID. */
   noteNewBitmapUuid(slot: number): void {
-    if (slot < this.slots) this.partial[slot] = false;
+    this.partial[slot] = false;
   }
 
   /** Takes pages that were read from disk, from `firstPage` on, in multiples of `slots`. What lies beyond the device is ignored. */
@@ -165,9 +166,8 @@ export class DeviceBitmap {
   }
   /** The same, but bits that are also set in slot `guard` stay set. */
   clearRangeWhereClear(slot: number, guard: number, sector: number, sectors: number): number {
-    const guarded = guard !== slot && this.count(guard) > 0;
     const [from, to] = [this.coveredFrom(sector), this.coveredTo(sector, sectors)];
-    return this.clearBits(slot, from, to, guarded ? guard : -1);
+    return this.clearBits(slot, from, to, guard === slot ? -1 : guard);
   }
   /** Is any block touched by the range out of sync? */
   anyInRange(slot: number, sector: number, sectors: number): boolean {
@@ -258,9 +258,8 @@ export class DeviceBitmap {
   /** Carries the bits of a bitmap of another size over (resize); bits of new blocks are `newBits`. */
   adoptFrom(other: DeviceBitmap, newBits: boolean): void {
     this.grownFrom = Math.min(other.grownFrom, newBits && other.sectors > 0 ? other.sectors : Infinity);
-    for (let slot = 0; slot < Math.min(this.slots, other.slots); slot++) {
-      const old = other.slotBits[slot];
-      if (old !== undefined) this.slotBits[slot]?.merge(old);
+    for (const [slot, old] of other.slotBits.slice(0, this.slots).entries()) {
+      this.slotBits[slot]?.merge(old);
       this.partial[slot] = other.isPartial(slot);
       this.replaced[slot] = other.isReplaced(slot);
       // The former last block may have been a partial one.

@@ -16,7 +16,7 @@ export class DirtyPages {
   constructor(readonly pages: number) {}
 
   mark(page: number, kind: number): void {
-    const old = this.changes[page] ?? 0;
+    const old = this.changesOf(page);
     if (old === 0) this.add(page, 1);
     this.changes[page] = old | kind;
   }

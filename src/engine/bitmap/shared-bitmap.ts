@@ -35,9 +35,9 @@ export class SharedParts extends PartMemory {
     this.next = first;
   }
 
-  protected override grow(): Uint32Array[] {
+  protected override allocate(): Uint32Array {
     const at = this.next++ * PART_WORDS;
-    return [this.words.subarray(at, at + PART_WORDS)];
+    return this.words.subarray(at, at + PART_WORDS);
   }
   override place(slot: number, part: number, content: Uint32Array | 'clear' | 'set'): void {
     const { words } = this;

@@ -18,7 +18,7 @@ function popcount(word: number): number {
 }
 /** Which bits of word `word` lie in `from`..`end`-1; it does hold one of them. */
 export function maskOf(word: number, from: number, end: number): number {
-  const first = from > word * 32 ? from - word * 32 : 0;
+  const first = Math.max(0, from - word * 32);
   const upTo = end >= word * 32 + 32 ? ALL : (1 << (end - word * 32)) - 1;
   return (upTo & ~((1 << first) - 1)) >>> 0;
 }
@@ -29,17 +29,19 @@ export class PartMemory {
   private made = 0;
 
   take(fill: number): Uint32Array {
-    if (this.free.length === 0) this.free.push(...this.grow());
-    return (this.free.pop() ?? new Uint32Array(PART_WORDS)).fill(fill);
+    return (this.free.pop() ?? this.allocate()).fill(fill);
   }
   give(words: Uint32Array): void {
     this.free.push(words);
   }
-  protected grow(): Uint32Array[] {
+  /** Returns one part of a new slab; the others go into the pool. */
+  protected allocate(): Uint32Array {
     const length = Math.min(256, Math.max(1, this.made));
     const slab = new Uint32Array(length * PART_WORDS);
     this.made += length;
-    return Array.from({ length }, (_, i) => slab.subarray(i * PART_WORDS, (i + 1) * PART_WORDS));
+    const partAt = (i: number): Uint32Array => slab.subarray(i * PART_WORDS, (i + 1) * PART_WORDS);
+    this.free.push(...Array.from({ length: length - 1 }, (_, i) => partAt(i)));
+    return partAt(length - 1);
   }
   /** What a part consists of has changed. */
   place(_slot: number, _part: number, _content: Uint32Array | 'clear' | 'set'): void {}
@@ -222,10 +224,9 @@ export class SlotBits {
     const part = Math.floor(page / slots);
     if (this.counts.of(part) === 0) return;
     const before = (page - part * slots) * into.length;
-    const words = this.mixed[part];
     let word = Math.ceil((before - slot) / slots);
     for (let at = word * slots + slot - before; at < into.length; at += slots, word++)
-      into[at] = words ? (words[word] ?? 0) : this.word(part * PART_WORDS + word);
+      into[at] = this.word(part * PART_WORDS + word);
   }
   private putCoarse(page: number, into: Uint32Array): void {
     const { slots, slot, blocksPerBit } = this;
