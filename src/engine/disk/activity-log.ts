@@ -186,7 +186,7 @@ export class ActivityLog extends MetaDataWriter {
     const sector = first * AL_EXTENT_SECTORS;
     const sectors = Math.min(end * AL_EXTENT_SECTORS, this.target.bitmap.sectors) - sector;
     const last = extentOfSector(sector + sectors - 1);
-    if (sectors <= 0 || this.allActive(first, last)) return;
+    if (this.allActive(first, last)) return;
     const waiter = { onExtentsActive: (error: ErrnoCode) => error === 0 && this.end(sector, sectors) };
     this.queue.push({ sector: 0, sectors: 0, first, last, waiter });
     this.schedule();

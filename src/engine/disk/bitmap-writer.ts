@@ -5,8 +5,8 @@
  */
 import { BITMAP_PAGE_BYTES } from '../bitmap/device-bitmap';
 import { PAGE_CLEARED, PAGE_SET } from '../bitmap/dirty-pages';
-import { Errno, type ErrnoCode } from '../ports';
-import { DiskBatch, type Done, unlessFailed } from './disk-batch';
+import { type DiskWaiter, Errno, type ErrnoCode } from '../ports';
+import { type Done, forAll, unlessFailed } from './disk-batch';
 import { flushBefore, MetaDataWriter } from './meta-data-writer';
 
 /** Contiguous pages are written together, at most this many. */
@@ -63,12 +63,14 @@ export class BitmapWriter extends MetaDataWriter {
     const { dirty } = this.target.bitmap;
     const pages = job.pages?.filter((page) => dirty.changesOf(page) !== 0) ?? dirty.list(from, MOST_PAGES);
     if (pages.length === 0) return this.finish(job, [], 0);
-    const next = job.pages ? -1 : dirty.next((pages.at(-1) ?? from) + 1);
     const hasClearedBits = pages.some((page) => dirty.changesOf(page) & PAGE_CLEARED);
     const runs = this.takePages(pages);
-    const write = (): void => this.write(job, runs, next);
-    const fail: Done = (error) => this.finish(job, runs, error);
-    if (hasClearedBits) flushBefore(this.target, unlessFailed(fail, write));
+    // The pages just taken are clean now.
+    const next = job.pages ? -1 : dirty.next(from);
+    const finish: Done = (error) => this.finish(job, pages, error);
+    const goOn = (): void => (next < 0 ? finish(0) : this.begin(job, next));
+    const write = (): void => this.write(job, runs, unlessFailed(finish, goOn));
+    if (hasClearedBits) flushBefore(this.target, unlessFailed(finish, write));
     else write();
   }
 
@@ -87,27 +89,22 @@ export class BitmapWriter extends MetaDataWriter {
     return runs;
   }
 
-  /** `next`: the page with which the job goes on afterwards, -1 for none. */
-  private write(job: Job, runs: readonly Run[], next: number): void {
-    const { bitmapByte = this.target.layout.bitmapByte } = job;
-    const batch = new DiskBatch((error) => {
-      this.writtenAt = this.target.metaDisk.flushMark;
-      if (error === 0 && next >= 0) this.begin(job, next);
-      else this.finish(job, runs, error);
+  private write(job: Job, runs: readonly Run[], done: Done): void {
+    const { metaDisk, layout } = this.target;
+    const { bitmapByte = layout.bitmapByte } = job;
+    const writeRun = ({ firstPage, bytes }: Run, waiter: DiskWaiter): void =>
+      metaDisk.write(bitmapByte + firstPage * BITMAP_PAGE_BYTES, bytes, false, waiter);
+    this.bmWrites += runs.length;
+    forAll(runs, writeRun, (error) => {
+      this.writtenAt = metaDisk.flushMark;
+      done(error);
     });
-    for (const { firstPage, bytes } of runs) {
-      this.bmWrites++;
-      this.target.metaDisk.write(bitmapByte + firstPage * BITMAP_PAGE_BYTES, bytes, false, batch.add());
-    }
-    batch.started();
   }
 
-  private finish(job: Job, runs: readonly Run[], error: ErrnoCode): void {
+  private finish(job: Job, pages: readonly number[], error: ErrnoCode): void {
     this.endWrite();
     if (error !== 0) {
-      for (const { firstPage, bytes } of runs)
-        for (let k = 0; k * BITMAP_PAGE_BYTES < bytes.length; k++)
-          this.target.bitmap.dirty.mark(firstPage + k, PAGE_SET | PAGE_CLEARED);
+      for (const page of pages) this.target.bitmap.dirty.mark(page, PAGE_SET | PAGE_CLEARED);
       this.target.onMetaDataError('bm_rw_range');
     }
     job.done?.(error);

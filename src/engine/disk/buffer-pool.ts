@@ -10,11 +10,11 @@ const LARGEST = 20;
 const MOST_KEPT = 12 << 20;
 
 const classes: Uint8Array[][] = Array.from({ length: LARGEST + 1 }, () => []);
-const classOf = (length: number): number => Math.max(SMALLEST, 32 - Math.clz32(length - 1));
+const classOf = (length: number): number => 32 - Math.clz32(Math.max(length, 1 << SMALLEST) - 1);
 
 /** `length` bytes of arbitrary content, to be returned with `giveBack`. */
 export function pooledMemory(length: number): Uint8Array {
-  const index = length > 1 ? classOf(length) : SMALLEST;
+  const index = classOf(length);
   if (index > LARGEST) return new Uint8Array(length);
   const whole = classes[index]?.pop() ?? new Uint8Array(1 << index);
   return whole.length === length ? whole : whole.subarray(0, length);

@@ -105,9 +105,11 @@ export class DiskWatch {
   ended(request: Watched, error: ErrnoCode): void {
     if (this.gaveUp) return;
     this.answeredAt = this.owner.scheduler.now();
-    if (error !== 0) this.lastError = error;
-    if (error !== 0 && request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA)
-      this.mayHaveDroppedCache = true;
+    if (error !== 0) {
+      this.lastError = error;
+      if (request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA)
+        this.mayHaveDroppedCache = true;
+    }
     this.requests.unlink(request);
     request.waiter.onDiskDone(error);
   }

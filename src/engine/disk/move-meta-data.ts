@@ -108,10 +108,10 @@ export class MetaDataMove {
     const { superblockWriter } = this.backing;
     const image = superblockWriter.imageWithPrimaryFlag();
     const bytes = encodeSuperblock09(image);
-    const finish: Done = (error) => {
-      if (error === 0) superblockWriter.wrote(image);
-      next(error);
-    };
+    const finish = unlessFailed(next, () => {
+      superblockWriter.wrote(image);
+      next(0);
+    });
     if (this.overlap) this.writeBlock(bytes, finish);
     else this.writeMagicLast(bytes, finish);
   };

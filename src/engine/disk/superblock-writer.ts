@@ -6,7 +6,7 @@ import { type Bases, takeBases, withBases } from '../../metadata/bitmap-basis';
 import { withGeneration } from '../../metadata/generation-mark';
 import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import { complement, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { complement, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
 import { Errno, type ErrnoCode, type TimerHandle, type TimerWaiter } from '../ports';
 import { type ActivityLog } from './activity-log';
 import { type BitmapWriter } from './bitmap-writer';
@@ -76,8 +76,8 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.sync();
   }
   /** Writes the superblock if it is dirty. `done` is called when what it says now is on stable storage. */
-  sync(done?: Done): void {
-    if (done !== undefined || !this.hasWork) this.waiters.push(done ?? (() => undefined));
+  sync(done: Done = () => undefined): void {
+    this.waiters.push(done);
     this.schedule();
   }
   /** Cancels the write that the timer would start. */
@@ -170,10 +170,8 @@ const summaryOf = (superblock: Superblock09) => ({
 /** The nodes that this superblock does not require for quorum after a restart. */
 export function absentNodes({ peers, members, nodeId, flags }: Superblock09): NodeMask {
   if ((flags & DeviceFlag.HAVE_QUORUM) !== 0 && members === nodeBit(nodeId)) return complement(members);
-  const isOutdated = (slotFlags: number): boolean =>
-    (slotFlags & (PeerFlag.OUTDATED | PeerFlag.CONNECTED)) === PeerFlag.OUTDATED;
-  return peers.reduce(
-    (nodes, slot, node) => (isOutdated(slot.flags) ? nodes | nodeBit(node) : nodes),
-    NO_NODES,
+  return nodesWhere(
+    peers,
+    (slot) => (slot.flags & (PeerFlag.OUTDATED | PeerFlag.CONNECTED)) === PeerFlag.OUTDATED,
   );
 }
