@@ -81,8 +81,10 @@ function hasGoneOn(device: Device, node: number, from: Basis, to: Basis): boolea
 /** A disk that is not UpToDate gets blocks but keeps its UUID until its resync ends. Then it reports the new one, or a third node does. */
 function mayKeepItsUuid(device: Device, node: number): boolean {
   const peer = device.peerDeviceOf(node);
-  if (peer !== undefined && peer.reportedDisk !== DiskState.UpToDate) return true;
-  if (peer !== undefined && areCompared(device.now.disk, peer.now)) return false;
+  if (peer !== undefined) {
+    if (peer.reportedDisk !== DiskState.UpToDate) return true;
+    if (areCompared(device.now.disk, peer.now)) return false;
+  }
   return isBehind(superblockOf(device), node) || hasNode(device.known.servedAsTarget, node);
 }
 const isBehind = (superblock: Superblock09, node: number): boolean =>

@@ -34,6 +34,8 @@ function isComparable(peerDevice: PeerDevice): boolean {
     now.pdsk === device.now.disk && (now.pdsk === DiskState.UpToDate || isOutdatedAlike(peerDevice));
   return now.repl === ReplicationState.Established && isAsGood && !isElsewhere(peerDevice);
 }
+const comparableOthers = (about: PeerDevice): PeerDevice[] =>
+  about.device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
 const isOutdatedAlike = ({ now, peerUuid, device }: PeerDevice): boolean =>
   now.pdsk === DiskState.Outdated && sameUuid(peerUuid, currentUuidOf(device));
 const isElsewhere = (peerDevice: PeerDevice): boolean =>
@@ -76,21 +78,21 @@ export function announceInSync(about: PeerDevice, sector: number, sectors: numbe
   // With two nodes there is nothing to report, but a kernel module expects the packet anyway.
   if (device.peerDevices.length < 2 && peerSays(about, UUID_FLAG.KEEPS_BITS)) return;
   // Pings first: a peer that has crashed unnoticed may have lost blocks that we believe it has.
-  const others = device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
-  whenAll(
-    others,
-    ({ connection }, answered) => requestPing(connection, answered),
-    () => announceRange(about, sector, sectors),
-  );
+  const connections = comparableOthers(about).map(({ connection }) => connection);
+  whenAll(connections, requestPing, () => announceRange(about, sector, sectors));
+}
+
+export function announceAllInSync(about: PeerDevice): void {
+  const { backing } = about.device;
+  if (backing) announceInSync(about, 0, backing.bitmap.sectors);
 }
 
 /** Announces the whole device, if there is a third node to tell. */
 export function announceNeighbour(about: PeerDevice): void {
-  const { device, connection } = about;
-  if (!device.peerDevices.some((peer) => peer !== about && isComparable(peer))) return;
+  if (comparableOthers(about).length === 0) return;
   // The connection may be new: a reply to the ping shows that the peer is ready for the report.
-  requestPing(connection, () => {
-    if (isComparable(about)) announceInSync(about, 0, device.backing?.bitmap.sectors ?? 0);
+  requestPing(about.connection, () => {
+    if (isComparable(about)) announceAllInSync(about);
   });
 }
 
@@ -118,21 +120,19 @@ function announceRange(about: PeerDevice, sector: number, sectors: number): void
 }
 /** The range has no writes in flight and no bits set for any peer, so one report covers all of it. */
 const isQuiescent = (device: Device, sector: number, sectors: number): boolean =>
-  device.backing !== undefined &&
   !isWrittenTo(device, sector, sectors) &&
   !device.peerDevices.some((peer) => hasBitsIn(peer, sector, sectors));
 
 function announceExtent(about: PeerDevice, sector: number, sectors: number): void {
   const { device, bitmapSlot } = about;
-  const { backing } = device;
-  if (backing === undefined || bitmapSlot < 0) return;
+  if (bitmapSlot < 0) return;
   if (isConnected(about.connection) && !about.connection.capabilities.knowsThirdNodes) return;
   if (about.now.repl === ReplicationState.Established && isElsewhere(about)) return;
   const isBusy = isWrittenTo(device, sector, sectors);
   if (isBusy) postpone(about, extentOfSector(sector));
   if (hasBitsIn(about, sector, sectors)) return;
   const inSync = device.peerDevices.filter((peer) => !hasBitsIn(peer, sector, sectors));
-  const others = inSync.filter((peer) => peer !== about && isComparable(peer));
+  const others = comparableOthers(about).filter((peer) => inSync.includes(peer));
   // A kernel module would also clear the bits of writes that are newer than the report.
   const told = [about, ...others].filter(
     (peer) => isConnected(peer.connection) && (!isBusy || peerSays(peer, OWN_UUID_FLAGS)),

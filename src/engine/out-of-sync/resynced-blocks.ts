@@ -16,7 +16,7 @@ export function noteResynced(device: Device, slot: number, range: SectorRange): 
   if (backing === undefined) return;
   const { from, end } = backing.bitmap.coveredBits(range.sector, range.sectors);
   for (let request = resource.io.logHead; request; request = request.next) {
-    if (request.device !== device || request.backing !== backing || !request.completed) continue;
+    if (request.backing !== backing || !request.completed) continue;
     if (overlap(request, range)) (request.resynced ??= []).push({ slot, from, end });
   }
 }
@@ -24,10 +24,7 @@ export function noteResynced(device: Device, slot: number, range: SectorRange): 
 /** Sets the bits of a write that the peer of the slot lacks. */
 export function setLackingBits(bitmap: DeviceBitmap, slot: number, request: WriteRequest): void {
   const { resynced, sector, sectors } = request;
-  if (resynced === undefined) {
-    bitmap.setRange(slot, sector, sectors);
-    return;
-  }
+  if (resynced === undefined) return void bitmap.setRange(slot, sector, sectors);
   const { from, end } = bitmap.touchedBits(sector, sectors);
   for (let bit = from; bit < end; bit++)
     if (!resynced.some((blocks) => blocks.slot === slot && blocks.from <= bit && bit < blocks.end))

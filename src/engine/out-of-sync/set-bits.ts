@@ -49,7 +49,6 @@ export const isToBeReplaced = (
 ): boolean =>
   device.peerDevices.some(
     (other) =>
-      other.bitmapSlot >= 0 &&
       other.bitmapSlot !== bitmapSlot &&
       isOrBecomesSyncTarget(other.now.repl) &&
       bitmap.anyInRange(other.bitmapSlot, sector, sectors),
@@ -57,8 +56,7 @@ export const isToBeReplaced = (
 
 function setBitsFor(peerDevice: PeerDevice, sector: number, sectors: number): void {
   const { device, bitmapSlot, now, io } = peerDevice;
-  if (bitmapSlot >= 0 && device.backing && device.backing.bitmap.setRange(bitmapSlot, sector, sectors) > 0)
-    io.hasNewBits = true;
+  if (device.backing && device.backing.bitmap.setRange(bitmapSlot, sector, sectors) > 0) io.hasNewBits = true;
   // Neither the peer ack of an earlier write nor the reply to an earlier request may clear the bit: they are about the old data.
   if (isOrBecomesSyncTarget(now.repl)) device.io.resyncMarks++;
   if (io.resync)
@@ -116,8 +114,7 @@ export function setBitsForOthers(
  * resynced, or wrote as Primary. It already knows the bits that were set when the bitmaps were exchanged. Not a source
  * whose resync ends in this very change: it would keep the bits, and begin another resync.
  */
-const waitsForItsTurn = ({ next, bitmapSlot, connection, session }: PeerDevice): boolean =>
-  bitmapSlot >= 0 &&
+const waitsForItsTurn = ({ next, connection, session }: PeerDevice): boolean =>
   isConnected(connection) &&
   (isSyncTarget(next.repl) || (next.repl === ReplicationState.WFBitMapT && session.peerBitmap.isReceived));
 

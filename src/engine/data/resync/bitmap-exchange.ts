@@ -1,10 +1,5 @@
 /** Sending and receiving a slot of the bitmap before a resync (engine.md 12.1). */
-import {
-  ConnectionState,
-  DiskState,
-  ReplicationState,
-  replicationStateName,
-} from '../../../control/contract/states';
+import { DiskState, ReplicationState, replicationStateName } from '../../../control/contract/states';
 import {
   type BitmapPiece,
   BitmapReceiver,
@@ -13,19 +8,22 @@ import {
   type BitmapSource,
   type BitmapStatistics,
 } from '../../../wire/bitmap-transfer';
+import { currentUuidOf } from '../../facts/data-trust';
 import { isConnected } from '../../facts/derived';
-import { sameUuid } from '../../model/lineage';
+import { reportsUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
-import { type HandlerResult, peerFault } from '../../model/packet-handler';
+import { type HandlerResult, peerFault, reconnect } from '../../model/packet-handler';
+import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { startResync, watchDecision } from './resync-start';
 import { awaitSmallerResync, smallerResyncs } from './smaller-resync';
 
 /** The peer's slot as the wire codecs see it. Byte offsets are multiples of 8. */
-function slotView({ device, bitmapSlot: slot }: PeerDevice): (BitmapSource & BitmapSink) | undefined {
-  const bitmap = device.backing?.bitmap;
-  if (bitmap === undefined || slot < 0) return undefined;
+function slotView(peerDevice: PeerDevice): (BitmapSource & BitmapSink) | undefined {
+  const bitmap = backingWithSlot(peerDevice)?.bitmap;
+  if (bitmap === undefined) return undefined;
+  const slot = peerDevice.bitmapSlot;
   return {
     bits: bitmap.bits,
     nextSet(from) {
@@ -47,14 +45,18 @@ function slotView({ device, bitmapSlot: slot }: PeerDevice): (BitmapSource & Bit
   };
 }
 
-function logStatistics(peerDevice: PeerDevice, direction: 'send' | 'receive', s: BitmapStatistics): void {
+function logStatistics(
+  peer: PeerDevice,
+  direction: 'send' | 'receive',
+  bits: number,
+  s: BitmapStatistics,
+): void {
   const total = s.plainBytes + s.rleBytes;
-  const bits = slotView(peerDevice)?.bits ?? 0;
   const packets = Math.ceil(bits / 64 / 510) + 1;
   const plain = packets * 16 + (bits + 7) / 8;
   const saved = total < plain ? Math.max(0, Math.floor(1000 - (1000 * total) / plain)) : 0;
   logLine(
-    peerDevice,
+    peer,
     'info',
     `${direction} bitmap stats [Bytes(packets)]: plain ${s.plainBytes}(${s.plainPackets}), ` +
       `RLE ${s.rleBytes}(${s.rlePackets}), total ${total}; ` +
@@ -71,7 +73,7 @@ export function sendBitmap(peerDevice: PeerDevice): void {
   const sender = new BitmapSender(source, options);
   for (let piece = sender.next(); piece !== null; piece = sender.next())
     connection.link.sendData({ ...piece, volume: device.vnr });
-  logStatistics(peerDevice, 'send', sender.statistics);
+  logStatistics(peerDevice, 'send', source.bits, sender.statistics);
 }
 
 /** One packet of the peer's bitmap. */
@@ -90,7 +92,7 @@ export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): 
   if (result === 'more') return 'ok';
   session.peerBitmap.endTransfer();
   if (result !== 'done') return peerFault(peerDevice, 'bad-bitmap', result.reason);
-  logStatistics(peerDevice, 'receive', receiver.statistics);
+  logStatistics(peerDevice, 'receive', sink.bits, receiver.statistics);
   received(peerDevice);
   return 'ok';
 }
@@ -105,16 +107,16 @@ function received(peerDevice: PeerDevice): void {
   } else if (now.repl === ReplicationState.WFBitMapT) {
     session.peerBitmap.accept();
     const stands = watchDecision(peerDevice);
+    const isStillDue = (): boolean => stands() && peerDevice.now.repl === ReplicationState.WFBitMapT;
     awaitSmallerResync(peerDevice, () => {
-      if (stands() && peerDevice.now.repl === ReplicationState.WFBitMapT) persistThenAnswer(peerDevice);
+      if (isStillDue()) persistThenAnswer(peerDevice, isStillDue);
     });
   } else {
     const state = replicationStateName(now.repl);
     logLine(peerDevice, 'info', `unexpected repl_state (${state}) in receive_bitmap`);
     if (now.repl === ReplicationState.Established) compareAgainIfItWaits(peerDevice);
     // A kernel module leaves Ahead this way, too.
-    if (now.repl === ReplicationState.Behind)
-      peerDevice.resource.host.actions.failConnection(peerDevice.connection, ConnectionState.NetworkFailure);
+    if (now.repl === ReplicationState.Behind) reconnect(peerDevice.connection);
   }
 }
 
@@ -128,15 +130,11 @@ const PATIENCE_MILLISECONDS = 3000;
 function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { connection, resource } = peerDevice;
   const { life } = connection.io;
-  const { scheduler } = resource.host.ports;
-  scheduler.after(PATIENCE_MILLISECONDS, {
-    onTimer: () => {
-      const waits = peerDevice.session.lastReplState === ReplicationState.WFBitMapS;
-      if (!waits || life !== connection.io.life || peerDevice.now.repl !== ReplicationState.Established)
-        return;
-      logLine(peerDevice, 'warning', 'The peer waits for our bitmap in vain, connecting again.');
-      resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-    },
+  resource.after(PATIENCE_MILLISECONDS, () => {
+    const waits = peerDevice.session.lastReplState === ReplicationState.WFBitMapS;
+    if (!waits || life !== connection.io.life || peerDevice.now.repl !== ReplicationState.Established) return;
+    logLine(peerDevice, 'warning', 'The peer waits for our bitmap in vain, connecting again.');
+    reconnect(connection);
   });
 }
 
@@ -144,14 +142,13 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
  * The merged bitmap is written before we reply: the source's bits must be able to survive our crash before the first block is overwritten
  * and acknowledged. So must our bits for third nodes, or one with our old UUID would be treated as having the overwritten blocks.
  */
-function persistThenAnswer(peerDevice: PeerDevice): void {
+function persistThenAnswer(peerDevice: PeerDevice, isStillDue: () => boolean): void {
   const { backing } = peerDevice.device;
-  const stands = watchDecision(peerDevice);
   if (backing === undefined) return;
   setAllBitsForOthers(peerDevice, backing.bitmap, smallerResyncs(peerDevice));
   if (hasOurCurrentUuid(peerDevice)) backing.bitmap.noteReplaced(peerDevice.bitmapSlot);
   backing.writeAll((error) => {
-    if (error !== 0 || !stands() || peerDevice.now.repl !== ReplicationState.WFBitMapT) return;
+    if (error !== 0 || !isStillDue()) return;
     sendBitmap(peerDevice);
     startResync(peerDevice, 'target');
   });
@@ -173,7 +170,5 @@ export function startFullSync(peerDevice: PeerDevice): void {
 }
 
 /** A reconciliation does not count: it copies a lost Primary's writes, which that Primary has (engine.md 5.13). */
-const hasOurCurrentUuid = ({ device, uuids, reconciliation }: PeerDevice): boolean =>
-  reconciliation !== 'resync' &&
-  uuids !== undefined &&
-  sameUuid(uuids.currentUuid, device.backing?.superblock.currentUuid ?? 0n);
+const hasOurCurrentUuid = (peer: PeerDevice): boolean =>
+  peer.reconciliation !== 'resync' && reportsUuid(peer, currentUuidOf(peer.device));

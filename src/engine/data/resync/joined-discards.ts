@@ -2,10 +2,11 @@
  * Adjacent zero blocks of a thin resync are collected and discarded together (engine.md 12.3): a disk frees only whole chunks, which may be
  * larger than any request. To the rest of the resync this looks like a slow disk: nothing is acknowledged before the discard.
  */
-import { ReplicationState, Role } from '../../../control/contract/states';
+import { ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';
+import { hasPrimaryPeer } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
 import { type TargetRun } from '../../model/resync-run';
@@ -35,8 +36,8 @@ const spanOf = (stretch: Stretch): number => Math.ceil(SPAN_SECTORS / chunkOf(st
 
 /** A Primary may be writing. The source blocks writes to blocks that we have not acknowledged, without telling us that one waits. */
 const mayBeWritten = ({ resource, uuids }: PeerDevice): boolean =>
-  resource.now.role === Role.Primary ||
-  resource.connections.some(({ now }) => now.peerRole === Role.Primary) ||
+  resource.isPrimary ||
+  hasPrimaryPeer(resource) ||
   (uuids !== undefined && (uuids.flags & UUID_FLAG.STABLE) === 0n);
 
 export class JoinedDiscards {

@@ -62,17 +62,17 @@ export function resyncAfterNegotiation(peerDevice: PeerDevice, isWanted: boolean
 export function syncPostponedStorage(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   const { Established } = ReplicationState;
+  if (peer.new.repl < Established) return;
   if (
     peerDevice.resyncAfterNegotiation &&
     node.new.disk > DiskState.Negotiating &&
-    peer.new.pdsk > DiskState.Negotiating &&
-    peer.new.repl >= Established
+    peer.new.pdsk > DiskState.Negotiating
   ) {
     peerDevice.resyncAfterNegotiation = false;
     // A running resync includes the new blocks.
     if (peer.new.repl === Established) resyncGrownArea(peerDevice);
   }
-  if (peerDevice.session.newStorageAtConnect && peer.new.repl >= Established) {
+  if (peerDevice.session.newStorageAtConnect) {
     peerDevice.session.newStorageAtConnect = false;
     if (peer.new.repl === Established) syncNewStorage(peerDevice);
   }

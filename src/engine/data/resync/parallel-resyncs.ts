@@ -1,7 +1,7 @@
 /** max_parallel_resyncs: how many devices of a host sync or verify at a time (engine.md 12.7). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isSync, isSyncTarget, isVerify } from '../../facts/derived';
-import { type Device, type HostState, type PeerDevice } from '../../model/objects';
+import { type Device, type HostState, type PeerDevice, type PeerDeviceState } from '../../model/objects';
 import { changeState } from '../../state/transaction';
 
 /** Polling interval in milliseconds: a target that pauses because of its own limit causes no state change here. */
@@ -10,10 +10,13 @@ const LOOK = 1000;
 /** Which resync runs first. A verify cannot be paused. */
 const Claim = { Verifies: 0, Receives: 1, Sends: 2, Waits: 3, None: 4 } as const;
 
+/** The resync is paused by the operator, the peer or resync-after. */
+export const isToldToPause = (now: PeerDeviceState): boolean =>
+  now.resyncSuspUser || now.resyncSuspPeer || now.resyncSuspDependency;
+
 function claimOfPeer({ now, device, session: { lastReplState } }: PeerDevice): number {
   if (isVerify(now.repl)) return Claim.Verifies;
-  if (!isSync(now.repl) || now.resyncSuspUser || now.resyncSuspPeer || now.resyncSuspDependency)
-    return Claim.None;
+  if (!isSync(now.repl) || isToldToPause(now)) return Claim.None;
   if (now.repl === ReplicationState.SyncTarget) return Claim.Receives;
   if (isSyncTarget(now.repl)) return now.pdsk >= DiskState.Outdated ? Claim.Waits : Claim.None;
   // Otherwise two hosts that resync each other could each reserve a turn for the resync that the other one has paused.

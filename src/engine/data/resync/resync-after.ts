@@ -2,26 +2,24 @@
 import { ReplicationState } from '../../../control/contract/states';
 import { type Device } from '../../model/objects';
 import { changeState } from '../../state/transaction';
-import { reconsiderResyncLimit } from './parallel-resyncs';
+import { isToldToPause, reconsiderResyncLimit } from './parallel-resyncs';
 
 const isBusy = ({ peerDevices }: Device): boolean =>
   peerDevices.some(
     ({ now }) =>
       (now.repl >= ReplicationState.SyncSource && now.repl <= ReplicationState.PausedSyncT) ||
-      now.resyncSuspUser ||
-      now.resyncSuspPeer ||
-      now.resyncSuspDependency,
+      isToldToPause(now),
   );
+
+const predecessorOf = ({ resource, diskOptions }: Device): Device | undefined =>
+  resource.host.minors.get(diskOptions?.resyncAfter ?? -1);
 
 /** Some device up the chain is busy. A cycle cannot be configured; a broken chain ends. */
 function mustWait(device: Device): boolean {
-  const { minors } = device.resource.host;
   const seen = new Set<Device>([device]);
-  let next = minors.get(device.diskOptions?.resyncAfter ?? -1);
-  while (next !== undefined && !seen.has(next)) {
+  for (let next = predecessorOf(device); next !== undefined && !seen.has(next); next = predecessorOf(next)) {
     if (isBusy(next)) return true;
     seen.add(next);
-    next = minors.get(next.diskOptions?.resyncAfter ?? -1);
   }
   return false;
 }

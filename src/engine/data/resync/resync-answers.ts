@@ -10,6 +10,7 @@ import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { ResyncInterval, type ResyncRequest, type TargetRun, targetRunOf } from '../../model/resync-run';
 import { type SectorRange, without } from '../../model/sector-range';
+import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
 import { announceInSync } from '../../out-of-sync/peers-in-sync';
 import { setBitsForOthers } from '../../out-of-sync/set-bits';
@@ -22,7 +23,7 @@ import { discardLocally } from '../disk/local-write';
 import { watchBadBlocks } from '../reads/read-errors';
 import { JoinedDiscards } from './joined-discards';
 import { keepReceived, type ReceivedData } from './received-data';
-import { checkPassEnd, isRunning, scheduleTick, shortenPace, thinBlocks, tick } from './resync-target';
+import { checkPassEnd, mayRequest, scheduleTick, shortenPace, thinBlocks, tick } from './resync-target';
 import { skipsHoles } from './source-holes';
 import { noteDataFrom } from './source-stability';
 
@@ -153,8 +154,10 @@ class ResyncWrite extends ResyncInterval {
     intervals.forEach(this.sector, this.sectors, ACTIVE_WRITES, (write) => {
       // Writes that the source sent earlier are older than this data. Those of other nodes are newer, or included in it.
       const isOfSource = 'peerDevice' in write && write.peerDevice === this.source;
-      if (!isOfSource && 'isWaiting' in write && write.isWaiting === true) return;
-      if (!isOfSource) this.overwritten.push({ sector: write.sector, sectors: write.sectors });
+      if (!isOfSource) {
+        if ('isWaiting' in write && write.isWaiting === true) return;
+        this.overwritten.push({ sector: write.sector, sectors: write.sectors });
+      }
       waits ||= write.serial < this.serial;
     });
     return waits;
@@ -200,9 +203,10 @@ class ResyncWrite extends ResyncInterval {
     else (run.discards ??= new JoinedDiscards(run)).add(backing, part, waiter);
   }
   private written(error: number): void {
-    const failed = error !== 0 || this.backing.aborted;
-    if (failed) handleDiskError(this.device, 'drbd_endio_write_sec_final', 'data');
-    this.finish(!failed, !failed && this.request.lostWrites === this.device.io.lostWrites);
+    if (error !== 0 || this.backing.aborted) {
+      handleDiskError(this.device, 'drbd_endio_write_sec_final', 'data');
+      this.finish(false, false);
+    } else this.finish(true, this.request.lostWrites === this.device.io.lostWrites);
     this.backing.release();
   }
   private finish(ok: boolean, inSync: boolean): void {
@@ -225,8 +229,8 @@ class ResyncWrite extends ResyncInterval {
 function setInSync(run: TargetRun, request: ResyncRequest): void {
   const { peerDevice } = run;
   const { device, bitmapSlot } = peerDevice;
-  const bitmap = device.backing?.bitmap;
-  if (bitmap === undefined || bitmapSlot < 0) return;
+  const bitmap = backingWithSlot(peerDevice)?.bitmap;
+  if (bitmap === undefined) return;
   if (!clearBroughtBySource(peerDevice, bitmap, request)) return;
   writeBitmapLazily(device);
   const extent = Math.floor(request.sector / AL_EXTENT_SECTORS) * AL_EXTENT_SECTORS;
@@ -251,12 +255,12 @@ export function giveUpTurn(run: TargetRun): void {
 function afterAnswer(run: TargetRun): void {
   run.discards?.settle();
   giveUpTurn(run);
-  if (!isRunning(run) || !run.mayAsk || checkPassEnd(run)) return;
+  if (!mayRequest(run) || checkPassEnd(run)) return;
   if (run.isUnderWay && (run.againFrom < Infinity || (run.inFlight + run.writing) * 4 > run.window * 3))
     return;
-  const { scheduler } = run.peerDevice.resource.host.ports;
-  const left = run.lastTick + run.pace - scheduler.now();
-  if (left > 0 || scheduler.now() === run.lastTick) scheduleTick(run, Math.max(0, left));
+  const { resource } = run.peerDevice;
+  const left = run.lastTick + run.pace - resource.time;
+  if (left > 0 || resource.time === run.lastTick) scheduleTick(run, Math.max(0, left));
   else tick(run);
 }
 

@@ -1,13 +1,14 @@
 /** The end of a resync (engine.md 12.6). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
+import { type BackingDevice } from '../../disk/backing-device';
 import { flushBefore } from '../../disk/meta-data-writer';
 import { hasNewerUuidThan } from '../../facts/data-trust';
-import { isConnected, isSync, isSyncTarget, peerSays } from '../../facts/derived';
+import { isConnected, isSyncSource, peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { missesOnePrimary } from '../../facts/far-primaries';
 import { syncAgain } from '../../handshake/resync-after-unstable';
-import { lineageOf, remembers, sameUuid } from '../../model/lineage';
+import { lineageOf, remembers, reportsUuid } from '../../model/lineage';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
@@ -15,7 +16,7 @@ import { readBitmapUuid } from '../../model/peer-uuids';
 import { type ResyncRun, type TargetRun } from '../../model/resync-run';
 import { hasNode, NO_NODES } from '../../node-mask';
 import { settlePendingBases } from '../../out-of-sync/bitmap-basis';
-import { announceInSync } from '../../out-of-sync/peers-in-sync';
+import { announceAllInSync } from '../../out-of-sync/peers-in-sync';
 import { announceClearedSlots } from '../../send/announce';
 import { requestPing } from '../../send/keep-alive';
 import { runHelper } from '../../send/run-helper';
@@ -33,27 +34,23 @@ import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './sour
  * All blocks are requested: makes the written data durable, checks that the source is still there, then finishes. Calls `again` instead if
  * blocks were set out of sync meanwhile, or a Primary was asked for its earlier writes.
  */
-export function passEnded(run: TargetRun, again: () => void): void {
+export function passEnded(run: TargetRun, backing: BackingDevice, again: () => void): void {
   const { peerDevice } = run;
   const { device, connection } = peerDevice;
-  const { backing } = device;
   const { life } = connection.io;
-  if (run.stage.kind !== 'asking' || backing === undefined) return;
+  if (run.stage.kind !== 'asking') return;
   const stage = run.enter('finishing');
-  // A resync that was paused meanwhile goes on with another pass.
+  // A resync that was paused meanwhile goes on with another pass. One that was replaced is stopped.
   const isOver = (): boolean => run.stage !== stage || life !== connection.io.life;
-  const goOn = (): void => {
-    if (isOver()) return;
-    whenAll(mustBeThere(peerDevice), requestPing, () => {
-      if (!isOver()) finishAsTarget(run, again);
-    });
+  const finish = (): void => {
+    if (!isOver()) finishAsTarget(run, again);
   };
   // The bitmap first: our bits for other nodes must be on disk when the superblock calls us UpToDate.
   backing.hold();
   backing.bitmapWriter.writeDirty(() =>
     flushBefore(backing, (error) => {
       handleFlushError(device, error);
-      goOn();
+      if (!isOver()) whenAll(mustBeThere(peerDevice), requestPing, finish);
       backing.release();
     }),
   );
@@ -72,8 +69,7 @@ const mustBeThere = (source: PeerDevice): readonly Connection[] =>
 function finishAsTarget(run: TargetRun, again: () => void): void {
   const { peerDevice } = run;
   const { device } = peerDevice;
-  if (peerDevice.io.resync !== run || peerDevice.now.repl !== ReplicationState.SyncTarget)
-    return void run.enter('asking');
+  if (peerDevice.now.repl !== ReplicationState.SyncTarget) return void run.enter('asking');
   if ((outOfSyncBits(peerDevice) > 0 || awaitsFlush(device.resource)) && run.failed === 0) {
     run.enter('asking');
     run.scanFrom(0);
@@ -84,7 +80,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
     (!run.isSourceUnstable || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
   const newDisk = peerDevice.now.pdsk;
   const clean = run.failed === 0;
-  noteResyncEnd(device, !clean ? 'failed' : stable ? 'stable' : 'unstable');
+  noteResyncEnd(device, { clean, stable });
   logDone(run);
   const elsewhere = waitingWithOtherData(peerDevice);
   const lacking = elsewhere.filter((other) => lacksMoreThan(peerDevice, other));
@@ -103,10 +99,10 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
     if (!stable) return;
     adoptDiskState(device, newDisk, 'resync');
     for (const other of device.peerDevices) {
+      if (hasLeftBehind(other)) continue;
       if (
         newDisk === DiskState.UpToDate &&
         other.next.repl === ReplicationState.PausedSyncT &&
-        !hasLeftBehind(other) &&
         // A resync from a peer with an older UUID than the source's would give us older data.
         (passed.includes(other) ||
           lacking.includes(other) ||
@@ -115,12 +111,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
           (!differsInNewStorage(other) && !elsewhere.includes(other) && !mayHaveOwnWrites(other)))
       )
         other.next.repl = ReplicationState.Established;
-      if (
-        hasNode(older, other.peerNodeId) &&
-        isFormer(other) &&
-        !hasLeftBehind(other) &&
-        other.next.pdsk > DiskState.Outdated
-      )
+      if (hasNode(older, other.peerNodeId) && isFormer(other) && other.next.pdsk > DiskState.Outdated)
         other.next.pdsk = DiskState.Outdated;
     }
   });
@@ -139,7 +130,7 @@ const hasLeftBehind = (peerDevice: PeerDevice): boolean =>
 
 /** The source may have older data than a peer that it has lost. That peer is older than we are only if its UUID is one of our former ones. */
 function isFormer({ device, uuids }: PeerDevice): boolean {
-  const { superblock } = device.backing ?? {};
+  const superblock = device.backing?.superblock;
   if (uuids === undefined || superblock === undefined) return true;
   return remembers(lineageOf(superblock), uuids.currentUuid);
 }
@@ -152,8 +143,8 @@ const differsInNewStorage = ({ device, bitmapSlot }: PeerDevice): boolean =>
 const mayHaveOwnWrites = (peerDevice: PeerDevice): boolean =>
   peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.PRIMARY_LOST_QUORUM);
 
-const hasUuidOf = (source: PeerDevice, { uuids }: PeerDevice): boolean =>
-  uuids !== undefined && source.uuids !== undefined && sameUuid(uuids.currentUuid, source.uuids.currentUuid);
+const hasUuidOf = ({ uuids }: PeerDevice, other: PeerDevice): boolean =>
+  uuids !== undefined && reportsUuid(other, uuids.currentUuid);
 
 /** `other` may lack writes that `source`, and so we, have: we resync it instead of being resynced by it. */
 const lacksMoreThan = (source: PeerDevice, other: PeerDevice): boolean =>
@@ -174,7 +165,7 @@ function afterEnd(run: TargetRun, clean: boolean): void {
   const { peerDevice } = run;
   const { device } = peerDevice;
   run.enter('stopped');
-  if (clean && device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
+  if (clean) announceAllInSync(peerDevice);
   device.backing?.writeSuperblock();
   runHelper('after-resync-target', peerDevice);
   syncAgain(peerDevice, ReplicationState.WFBitMapT);
@@ -183,7 +174,7 @@ function afterEnd(run: TargetRun, clean: boolean): void {
 /** As source: the target's state shows that it is done. `peerDisk` is the disk state that it reports. */
 export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState): void {
   const { device, io, now } = peerDevice;
-  if (!isSync(now.repl) || isSyncTarget(now.repl)) return;
+  if (!isSyncSource(now.repl)) return;
   const run = io.resync;
   if (run) logDone(run);
   changeState(peerDevice.resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
@@ -193,7 +184,7 @@ export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState
   });
 
   announceClearedSlots(device);
-  if (device.backing) announceInSync(peerDevice, 0, device.backing.bitmap.sectors);
+  announceAllInSync(peerDevice);
   syncAgain(peerDevice, ReplicationState.WFBitMapS);
 }
 

@@ -1,6 +1,7 @@
 /** The sync source's handling of the target's acknowledgements (wire-protocol.md 10.3). */
 import { writeBitmapLazily } from '../../model/meta-data';
 import { type PeerDevice } from '../../model/objects';
+import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { clearHeldByTarget } from '../../out-of-sync/clear-bits';
 import { noteResynced } from '../../out-of-sync/resynced-blocks';
 
@@ -12,8 +13,8 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
   if (read === undefined) return false;
   read.acknowledged();
   io.countPending(-1);
-  const bitmap = device.backing?.bitmap;
-  if (bitmap === undefined || bitmapSlot < 0) return true;
+  const bitmap = backingWithSlot(peerDevice)?.bitmap;
+  if (bitmap === undefined) return true;
   if (!ok) {
     io.resync?.noteFailed(sectors);
     return true;

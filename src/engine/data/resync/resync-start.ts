@@ -63,15 +63,15 @@ export function runBeforeResyncHelper(
 
 function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
   const { device, resource, connection, now } = peerDevice;
-  const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT } = ReplicationState;
-  const [waiting, starting] = side === 'target' ? [WFBitMapT, StartingSyncT] : [WFBitMapS, StartingSyncS];
+  const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT, SyncSource, SyncTarget } = ReplicationState;
+  const [waiting, starting, repl] =
+    side === 'target' ? [WFBitMapT, StartingSyncT, SyncTarget] : [WFBitMapS, StartingSyncS, SyncSource];
   if (now.repl !== waiting && now.repl !== starting) return;
   const tag = now.repl === starting ? 'start-sync' : 'receive-bitmap';
   if (hasOldWork(peerDevice)) {
     logLine(peerDevice, 'info', 'postponing start_resync ...');
     const stands = watchDecision(peerDevice);
-    const onTimer = (): void => (stands() ? enter(peerDevice, side) : undefined);
-    return void resource.host.ports.scheduler.after(BUSY_MILLISECONDS, { onTimer });
+    return void resource.after(BUSY_MILLISECONDS, () => (stands() ? enter(peerDevice, side) : undefined));
   }
   if (now.repl === WFBitMapT && wasOvertaken(peerDevice)) {
     // A new handshake finds the right direction.
@@ -79,14 +79,8 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
     return resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
   }
   if (side === 'target' && device.backing) adoptInitialUuid(peerDevice);
-  setState(
-    peerDevice,
-    {
-      repl: side === 'target' ? ReplicationState.SyncTarget : ReplicationState.SyncSource,
-      resyncSuspMaxParallel: exceedsResyncLimit(device),
-    },
-    { hard: true, verbose: true, tag },
-  );
+  const resyncSuspMaxParallel = exceedsResyncLimit(device);
+  setState(peerDevice, { repl, resyncSuspMaxParallel }, { hard: true, verbose: true, tag });
   peerDevice.session.peerBitmap.awaitNext();
   if (side === 'target') device.backing?.markDirty();
   const done = peerDevice.decision?.endedAs;

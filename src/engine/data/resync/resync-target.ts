@@ -9,6 +9,7 @@ import { type PeerDevice } from '../../model/objects';
 import { pauseReading } from '../../model/packet-handler';
 import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
 import { rateSettings, ResyncRequest, type TargetRun } from '../../model/resync-run';
+import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
 import { takeNewBits } from '../../out-of-sync/set-bits';
 import { fieldsOf, withSyncId } from '../block-packets';
@@ -27,29 +28,26 @@ const OTHER_SECTORS = 64;
 const UNDER_WAY = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRequest;
 
 export function scheduleTick(run: TargetRun, delay: number): void {
-  if (run.stopped) return;
-  const { scheduler } = run.peerDevice.resource.host.ports;
-  run.setTimer(scheduler.after(delay, { onTimer: () => tick(run) }));
+  if (!run.stopped) run.setTimer(run.peerDevice.resource.after(delay, () => tick(run)));
 }
 
-export const isRunning = (run: TargetRun): boolean =>
-  !run.stopped &&
-  run.peerDevice.io.resync === run &&
-  run.peerDevice.now.repl === ReplicationState.SyncTarget &&
-  isConnected(run.peerDevice.connection);
+/** A resync that another one has replaced is stopped (`initialiseResync`). */
+const isRunning = ({ stopped, peerDevice }: TargetRun): boolean =>
+  !stopped && peerDevice.now.repl === ReplicationState.SyncTarget && isConnected(peerDevice.connection);
+export const mayRequest = (run: TargetRun): boolean => isRunning(run) && run.mayAsk;
 
 export function tick(run: TargetRun): void {
   const { peerDevice } = run;
   const { device, connection, bitmapSlot } = peerDevice;
-  const { backing } = device;
-  if (!isRunning(run) || !run.mayAsk || backing === undefined || bitmapSlot < 0) return;
+  const backing = backingWithSlot(peerDevice);
+  if (!mayRequest(run) || backing === undefined) return;
   if (peerDevice.io.hasNewBits && storeBitsBeforePass(run)) return;
   run.setTimer(undefined);
-  const now = device.resource.host.ports.scheduler.now();
+  const now = device.resource.time;
   if (run.samples.advance(now, backing.bitmap.count(bitmapSlot) - run.failed))
     device.resource.host.notices.peerDeviceChanged(peerDevice);
   checkSource(run);
-  const budget = sectorBudget(run, now);
+  const budget = isThrottled(run, backing) ? 0 : sectorBudget(run, now);
   const before = run.inFlight;
   if (budget > 0 && connection.link.queuedDataBytes < connection.options.maxBuffers * 2048)
     requestBlocks(run, backing, budget);
@@ -65,7 +63,6 @@ export function shortenPace(run: TargetRun, sectors: number): void {
 
 function sectorBudget(run: TargetRun, now: number): number {
   const { arrived, inFlight } = run;
-  if (isThrottled(run)) return 0;
   const input = { arrived, inFlight, elapsed: now - run.lastTick, linkWindow: run.linkWindow?.sectors };
   const decision = decideRate(rateSettings(run.peerDevice), run.plan, input);
   run.notePlan(decision);
@@ -76,17 +73,17 @@ function sectorBudget(run: TargetRun, now: number): number {
  * c-min-rate: others use the disk, or wait for the activity log, and the resync is faster than it must be (12.4). In
  * whole seconds, at least one, as the kernel counts.
  */
-function isThrottled(run: TargetRun): boolean {
-  const now = run.peerDevice.resource.host.ports.scheduler.now();
+function isThrottled(run: TargetRun, backing: BackingDevice): boolean {
+  const now = run.peerDevice.resource.time;
   // Over a shorter interval, other I/O would be too little to detect.
   if (now - run.throttleTime < TICK) return run.throttled;
   run.throttleTime = now;
-  return (run.throttled = mustGiveWay(run, now));
+  return (run.throttled = mustGiveWay(run, backing, now));
 }
-function mustGiveWay(run: TargetRun, now: number): boolean {
-  const { device, options } = run.peerDevice;
-  const { backing, io } = device;
-  if (options.cMinRate === 0 || backing === undefined) return false;
+function mustGiveWay(run: TargetRun, backing: BackingDevice, now: number): boolean {
+  const { options } = run.peerDevice;
+  const { io } = run.peerDevice.device;
+  if (options.cMinRate === 0) return false;
   const others = io.readSectors + io.writtenSectors - io.resyncWrittenSectors;
   if (!backing.activityLog.contended && others - run.othersBefore <= OTHER_SECTORS) return false;
   run.othersBefore = others;
@@ -158,9 +155,9 @@ function requestHole(run: TargetRun, { bitmap }: BackingDevice, first: number): 
  * in a thin resync up to `thin`. In blocks.
  */
 function requestSize(bit: number, setBits: number, budget: number, thin: number): number {
-  const most = nearestPowerOfTwo(budget);
+  const most = Math.min(MAX_BLOCKS, nearestPowerOfTwo(budget));
   let limit = 1;
-  while (limit < MAX_BLOCKS && limit * 2 <= most && bit % (limit * 2) === 0) limit *= 2;
+  while (limit * 2 <= most && bit % (limit * 2) === 0) limit *= 2;
   return Math.max(1, Math.min(setBits, limit, thin > 0 ? thin : limit));
 }
 /** rs-discard-granularity in blocks: a thin request of this size that finds zeros is discarded here (12.3). 0: not agreed. */
@@ -230,9 +227,9 @@ const sourcePrepares = ({ session: { lastReplState } }: PeerDevice): boolean =>
 /** True if the resync is over, or is being ended. */
 export function checkPassEnd(run: TargetRun): boolean {
   const { device, bitmapSlot } = run.peerDevice;
-  const bitmap = device.backing?.bitmap;
-  if (bitmap === undefined || bitmapSlot < 0) return false;
-  if (run.isUnderWay) return false;
+  const backing = backingWithSlot(run.peerDevice);
+  if (backing === undefined || run.isUnderWay) return false;
+  const { bitmap } = backing;
   const left = bitmap.count(bitmapSlot);
   // A refused block may have been written by the application since. With no bits left, even a throttled resync can end.
   if (run.againFrom < Infinity && left > 0) return false;
@@ -248,7 +245,7 @@ export function checkPassEnd(run: TargetRun): boolean {
     run.scanFrom(0);
     return storeBitsBeforePass(run);
   }
-  passEnded(run, () => scheduleTick(run, 0));
+  passEnded(run, backing, () => scheduleTick(run, 0));
   return true;
 }
 

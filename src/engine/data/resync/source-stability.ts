@@ -3,7 +3,7 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { isKnownDisk } from '../../facts/data-trust';
 import { isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
 import { hasStableSource } from '../../facts/stable-source';
-import { sameUuid } from '../../model/lineage';
+import { reportsUuid } from '../../model/lineage';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { type TargetRun, targetRunOf } from '../../model/resync-run';
 import { committedDevice, type StateChange } from '../../model/state-change';
@@ -17,9 +17,10 @@ export function noteNewSource(peerDevice: PeerDevice): void {
 export function noteDataFrom({ isSourceUnstable, peerDevice }: TargetRun): void {
   if (isSourceUnstable) forget(peerDevice.device, 'stable');
 }
-export function noteResyncEnd(device: Device, outcome: 'failed' | 'stable' | 'unstable'): void {
-  if (outcome === 'unstable') forget(device, 'failed');
-  else device.lastResync = outcome;
+export function noteResyncEnd(device: Device, { clean, stable }: { clean: boolean; stable: boolean }): void {
+  if (!clean) device.lastResync = 'failed';
+  else if (stable) device.lastResync = 'stable';
+  else forget(device, 'failed');
 }
 function forget(device: Device, outcome: Device['lastResync']): void {
   if (device.lastResync === outcome) device.lastResync = undefined;
@@ -58,7 +59,9 @@ export function doubtSource(run: TargetRun): void {
 }
 
 /** A stable source has already resynced us to this source's current UUID (engine.md 5.11). */
-export function hasItFromStableSource({ device, uuids }: PeerDevice): boolean {
-  if (device.lastResync !== 'stable' || uuids === undefined || device.backing === undefined) return false;
-  return sameUuid(uuids.currentUuid, device.backing.superblock.currentUuid);
+export function hasItFromStableSource(source: PeerDevice): boolean {
+  const { lastResync, backing } = source.device;
+  return (
+    lastResync === 'stable' && backing !== undefined && reportsUuid(source, backing.superblock.currentUuid)
+  );
 }

@@ -2,6 +2,7 @@
 import { ReplicationState } from '../../../control/contract/states';
 import { isSyncTarget } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
+import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { announceBits } from '../../out-of-sync/set-bits';
 
 /**
@@ -10,8 +11,8 @@ import { announceBits } from '../../out-of-sync/set-bits';
  */
 export function settleDifferences(peerDevice: PeerDevice): void {
   const { device, bitmapSlot, now } = peerDevice;
-  const { backing } = device;
-  if (backing === undefined || bitmapSlot < 0) return;
+  const backing = backingWithSlot(peerDevice);
+  if (backing === undefined) return;
   const { bitmap, differing } = backing;
   const others = device.peerDevices.filter(
     (other) => other !== peerDevice && isSyncTarget(now.repl) && other.now.repl > ReplicationState.Off,

@@ -137,7 +137,6 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.settle(block);
   }
   private settle(block: VerifyBlock): void {
-    if (block.abandoned) return;
     const { peerDevice } = this;
     this.inFlight -= block.sectors;
     this.arrived += block.sectors;
@@ -219,11 +218,8 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.ended = true;
     this.report();
     if (this.position >= device.size) this.moveTo(0);
-    setState(
-      this.peerDevice,
-      { repl: ReplicationState.Established },
-      { hard: true, verbose: true, tag: 'resync-finished' },
-    );
+    const repl = ReplicationState.Established;
+    setState(this.peerDevice, { repl }, { hard: true, verbose: true, tag: 'resync-finished' });
     return true;
   }
 }

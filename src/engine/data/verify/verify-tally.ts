@@ -22,8 +22,10 @@ class Finding {
     private readonly text: string,
   ) {}
   add(sector: number, sectors: number): void {
-    if (this.end !== sector) this.flush();
-    if (this.start < 0) this.start = sector;
+    if (this.end !== sector) {
+      this.flush();
+      this.start = sector;
+    }
     this.end = sector + sectors;
   }
   /** Another result came for `sector`. That ends the run if it is adjacent, or if results come `inOrder`. */
@@ -106,9 +108,8 @@ export abstract class VerifyTally {
     const rate = Math.floor((this.total * 4) / seconds);
     const timing = `total ${seconds} sec; paused 0 sec; ${rate} K/sec`;
     logLine(peerDevice, 'info', `Online verify done${how} (${timing})`);
-    if (this.found > 0) {
-      logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
-      runHelper('out-of-sync', peerDevice);
-    }
+    if (this.found === 0) return;
+    logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
+    runHelper('out-of-sync', peerDevice);
   }
 }

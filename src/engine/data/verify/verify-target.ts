@@ -31,8 +31,9 @@ export class VerifyTarget extends VerifyTally {
   /** Engine.md 5.6 step 4. */
   peerFinished(): void {
     if (this.stage === 'ended') return;
-    this.stage = this.owed > 0 ? 'closing' : 'ended';
-    if (this.stage === 'closing') return;
+    this.stage = 'closing';
+    if (this.owed > 0) return;
+    this.stage = 'ended';
     const { resource, next } = this.peerDevice;
     this.report();
     changeState(resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
