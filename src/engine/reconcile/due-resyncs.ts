@@ -4,7 +4,13 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf, hasNewerUuidThan, hasReconcileHold, mayReturnToUpToDate } from '../facts/data-trust';
+import {
+  currentUuidOf,
+  hasNewerUuidThan,
+  hasReconcileHold,
+  isStale,
+  mayReturnToUpToDate,
+} from '../facts/data-trust';
 import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { whoLacksWrites } from '../facts/equal-uuids';
 import { missesOnePrimary } from '../facts/far-primaries';
@@ -126,7 +132,7 @@ const isThirdNodeFirst = (peer: PeerDevice): boolean =>
 
 function dueByDisks(device: Device): DueResync[] {
   const { disk } = device.now;
-  if (disk !== Inconsistent && disk !== Outdated && disk !== Consistent) return [];
+  if (!isStale(disk) && disk !== Consistent) return [];
   if (device.lastResync === 'failed' || missesOnePrimary(device.resource)) return [];
   if (!device.peerDevices.every(bringsNothing)) return [];
   const node = committedDevice(device);
@@ -137,11 +143,12 @@ function dueByDisks(device: Device): DueResync[] {
   const unlessHeld = (patience: number): number => (hasReconcileHold(device) ? Infinity : patience);
   const patience = unlessHeld(PATIENCE_OF_CONSISTENT);
   const ahead = sources.find((source) => hasNewerUuidThan(source, currentUuidOf(device)));
-  if (ahead !== undefined && device.peerDevices.some(isDisklessPrimary))
-    return due('find-source', ahead, unlessHeld(PATIENCE_WITHOUT_OFFER));
-  const isPrimary = device.resource.now.role === Role.Primary;
-  if (ahead !== undefined)
-    return due('compare', ahead, isPrimary ? unlessHeld(PATIENCE_WITHOUT_OFFER) : patience);
+  const { isPrimary } = device.resource;
+  if (ahead !== undefined) {
+    const soon = unlessHeld(PATIENCE_WITHOUT_OFFER);
+    if (device.peerDevices.some(isDisklessPrimary)) return due('find-source', ahead, soon);
+    return due('compare', ahead, isPrimary ? soon : patience);
+  }
   if (!mayReturnToUpToDate(node, 'new')) return [];
   if (!isPrimary && !node.peers.some((peer) => peer.new.pdsk === UpToDate))
     return due('reconnect', device.peerDevices.find(waitsForOurData), patience);

@@ -22,24 +22,15 @@ function hasNewestData(device: Device): boolean {
   if (now.disk !== DiskState.Outdated || !resource.usesQuorum || !peerDevices.every(agrees)) return false;
   if (hasUnconfiguredDisk(device)) return false;
   // A blank disk may have replaced the only one with newer data. Then only the UUID that a diskless Primary remembers is evidence.
-  const hasFilledDisk = peerDevices.some(({ decision }) => decision?.wasBlank);
-  if (resource.now.role === Role.Primary)
-    return (
-      !hasFilledDisk &&
-      sameUuid(device.exposedUuid, currentUuidOf(device)) &&
-      !peerDevices.some(mayLackAcknowledged)
-    );
-  const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some((uuid) =>
-    sameUuid(uuid, currentUuidOf(device)),
-  );
-  const isExposed = peerDevices.some((peer) => !wantsBitmap(peer) && hasOurUuid(peer));
-  if (!hasFilledDisk && (hasSeenIt || isExposed)) return true;
-  return peerDevices.some(
-    (peer) => hasLeftAsPrimary(peer) && (!hasFilledDisk || (!wantsBitmap(peer) && hasOurUuid(peer))),
-  );
+  if (peerDevices.some(({ decision }) => decision?.wasBlank))
+    return !resource.isPrimary && peerDevices.some((peer) => hasLeftAsPrimary(peer) && exposesOurUuid(peer));
+  const isOurs = (uuid: bigint): boolean => sameUuid(uuid, currentUuidOf(device));
+  if (resource.isPrimary) return isOurs(device.exposedUuid) && !peerDevices.some(mayLackAcknowledged);
+  const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some(isOurs);
+  return hasSeenIt || peerDevices.some(exposesOurUuid) || peerDevices.some(hasLeftAsPrimary);
 }
 
-/** As in the middle of `up` and `down`. */
+/** The meta-data have a bitmap slot for a node that is not configured, as in the middle of `up` and `down`. */
 const hasUnconfiguredDisk = (device: Device): boolean =>
   superblockOf(device).peers.some(
     ({ bitmapIndex }, node) =>
@@ -48,8 +39,8 @@ const hasUnconfiguredDisk = (device: Device): boolean =>
 
 const hasLeftAsPrimary = ({ connection }: PeerDevice): boolean => connection.lastPeerRole === Role.Primary;
 
-const hasOurUuid = ({ uuids, device }: PeerDevice): boolean =>
-  sameUuid(uuids?.currentUuid ?? 0n, currentUuidOf(device));
+const hasOurUuid = ({ peerUuid, device }: PeerDevice): boolean => sameUuid(peerUuid, currentUuidOf(device));
+const exposesOurUuid = (peer: PeerDevice): boolean => !wantsBitmap(peer) && hasOurUuid(peer);
 
 function agrees(peer: PeerDevice): boolean {
   const { now, uuids, connection } = peer;

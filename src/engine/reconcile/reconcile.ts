@@ -38,9 +38,8 @@ export function reconcile(device: Device): readonly Waiting[] {
   const waiting = dueResyncs(device).map((due) => {
     const known = before?.waiting.find((other) => isSame(other.due, due));
     const bits = outOfSyncBits(due.peer);
-    // A third node is still reporting what is in sync.
-    const isShrinking = known !== undefined && bits < known.bits;
-    const since = known === undefined || isShrinking || due.patience === Infinity ? now : known.since;
+    // The wait begins again while the bits become fewer: a third node is still reporting what is in sync.
+    const since = known === undefined || bits < known.bits || due.patience === Infinity ? now : known.since;
     return Object.assign(known ?? {}, { due, since, bits });
   });
   before?.timer.cancel();
@@ -70,13 +69,13 @@ function start(due: DueResync, done: () => void): void {
     tryToGetResync(peer.device);
     return done();
   }
-  if (kind === 'reconnect' || kind === 'one-sided') {
-    const reason =
-      kind === 'reconnect' ? 'The Primary waits for our data' : 'The peer has not begun this resync';
+  const reconnect = (reason: string): void => {
     logLine(peer, 'info', `${reason}, connecting again.`);
     peer.resource.host.actions.failConnection(peer.connection, ConnectionState.NetworkFailure);
-    return done();
-  }
+    done();
+  };
+  if (kind === 'reconnect') return reconnect('The Primary waits for our data');
+  if (kind === 'one-sided') return reconnect('The peer has not begun this resync');
   if (kind === 'compare') {
     sendUuids(peer, UUID_FLAG.RESYNC);
     sendBehindUuids(peer, () => resyncAfterUnstable(peer, false));
