@@ -61,8 +61,8 @@ const mutations = [
   {
     name: 'mark-cleared-before-the-bitmap',
     file: 'disk/superblock-writer.ts',
-    find: 'const isBitmapFirst = clearsPrimaryFlag || awaitedBitmap;',
-    replace: 'const isBitmapFirst = awaitedBitmap;',
+    find: 'if (followsBitmap || clearsPrimaryFlag)',
+    replace: 'if (followsBitmap)',
   },
   {
     name: 'stale-read-of-a-target',

@@ -99,7 +99,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const superblock = withBases(this.target.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | primaryFlag }) };
   }
-  /** Records that this image is on stable storage, written by this writer or by a move that holds it. */
+  /** Records that a move, which holds this writer, has brought the image to stable storage. */
   wrote(image: Superblock09): void {
     this.durable = summaryOf(image);
   }
@@ -113,37 +113,38 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.dirty = false;
     this.stop();
     this.beginWrite();
-    // PRIMARY_IND makes apply-al read the log. It is cleared only when no write is in flight and the bitmap on disk has all bits.
-    const clearsPrimaryFlag =
-      (this.durable.flags & ~this.target.superblock.flags & DeviceFlag.PRIMARY_IND) !== 0 &&
-      this.activityLog.referenced === 0;
-    const awaitedBitmap = this.waitsForBitmap;
-    const isBitmapFirst = clearsPrimaryFlag || awaitedBitmap;
-    this.waitsForBitmap = false;
-    if (!isBitmapFirst) return this.write(waiters);
-    this.bitmapWriter.writeDirty((error) => {
-      if (error === 0) return this.write(waiters);
-      this.waitsForBitmap ||= awaitedBitmap;
-      this.finish(waiters, error);
-    });
-  }
-
-  private write(waiters: readonly Done[]): void {
-    const { superblock, layout, metaDisk } = this.target;
-    let { flags } = superblock;
-    if (this.durable.flags & DeviceFlag.PRIMARY_IND && this.activityLog.referenced > 0) {
-      flags |= DeviceFlag.PRIMARY_IND;
-      if (flags !== superblock.flags) this.markDirty();
-    }
-    const trusted = withBases({ ...superblock, flags }, this.bases);
-    const image = this.contentsLost ? distrustful(trusted) : trusted;
-    const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });
+    // Taken before the bitmap is written: what changes meanwhile may rely on bits that this write lacks.
+    const image = this.image();
+    const [bytes, summary] = [
+      encodeSuperblock09({ ...image, flags: withGeneration(image) }),
+      summaryOf(image),
+    ];
     this.flagsInFlight = image.flags;
+    const followsBitmap = this.waitsForBitmap;
+    this.waitsForBitmap = false;
     const onDiskDone: Done = (error) => {
       this.flagsInFlight = undefined;
-      if (error === 0) this.wrote(image);
+      if (error === 0) this.durable = summary;
+      else this.waitsForBitmap ||= followsBitmap;
       this.finish(waiters, error);
     };
+    const clearsPrimaryFlag = (this.durable.flags & ~image.flags & DeviceFlag.PRIMARY_IND) !== 0;
+    const write = (): void => this.write(bytes, onDiskDone);
+    if (followsBitmap || clearsPrimaryFlag) this.bitmapWriter.writeDirty(unlessFailed(onDiskDone, write));
+    else write();
+  }
+
+  /** PRIMARY_IND makes apply-al read the log. It is cleared only when no write is in flight and the bitmap on disk has all bits. */
+  private image(): Superblock09 {
+    const { superblock } = this.target;
+    const kept = this.activityLog.referenced > 0 ? this.durable.flags & DeviceFlag.PRIMARY_IND : 0;
+    if ((kept & ~superblock.flags) !== 0) this.markDirty();
+    const trusted = withBases({ ...superblock, flags: (superblock.flags | kept) >>> 0 }, this.bases);
+    return this.contentsLost ? distrustful(trusted) : trusted;
+  }
+
+  private write(bytes: Uint8Array, onDiskDone: Done): void {
+    const { layout, metaDisk } = this.target;
     const write = (): void =>
       metaDisk.write(layout.superblockByte, bytes, this.target.mdFlushes(), { onDiskDone });
     flushBefore(this.target, unlessFailed(onDiskDone, write));

@@ -109,3 +109,26 @@ test('an error of meta-data I/O reaches the owner and the waiter', () => {
   clock.settle();
   expect([error, errors]).toEqual([5, ['drbd_md_write']]);
 });
+
+test('a UUID that changes while the bitmap is being written is not stored before its own bits', () => {
+  const { clock, disk } = machine();
+  const backing = attach(clock, disk);
+  const { superblock, superblockWriter, bitmap, layout } = backing;
+  const change = (uuid: bigint, block: number): void => {
+    bitmap.setRange(0, block * 8, 8);
+    superblock.currentUuid = uuid;
+    superblockWriter.followBitmap();
+    superblockWriter.markDirty();
+    superblockWriter.sync();
+  };
+  change(0x10n, 0);
+  clock.soon({ run: () => change(0x20n, 1) });
+  const stored = new Set<string>();
+  while (clock.step()) {
+    const { currentUuid } = decodeSuperblock09(disk.stable.subarray(layout.superblockByte));
+    if (currentUuid >= 0x10n)
+      stored.add(`UUID ${currentUuid.toString(16)}, bits ${disk.stable[layout.bitmapByte]}`);
+  }
+  expect([...stored]).toContain('UUID 20, bits 3');
+  expect([...stored]).not.toContain('UUID 20, bits 1');
+});
