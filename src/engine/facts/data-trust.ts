@@ -1,7 +1,9 @@
 /** Decides whether a disk may be UpToDate (engine.md 2.3, the last three paragraphs). sanitize-disk.ts lists what makes it UpToDate. */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { NO_NODES, nodesIn, nodesOf } from '../node-mask';
@@ -21,6 +23,15 @@ export const isStale = (disk: DiskState): boolean =>
 
 /** The device's current UUID: of the meta-data, or 0 without a disk. */
 export const currentUuidOf = (device: Device): bigint => device.backing?.superblock.currentUuid ?? 0n;
+
+/** The nodes' entries in the meta-data, by node id; none without a disk. */
+export const peerSlotsOf = (device: Device): readonly PeerSlot09[] => device.backing?.superblock.peers ?? [];
+
+export const isRealUuid = (uuid: bigint): boolean => uuid !== 0n && uuid !== UUID_JUST_CREATED;
+
+/** For a UUID that is 0 while there is none. */
+export const isSetTo = (recorded: bigint, uuid: bigint): boolean =>
+  recorded !== 0n && sameUuid(recorded, uuid);
 
 /**
  * False if a Primary peer without UpToDate data of its own uses other data than ours, or if we are a Primary that has written to peers what
@@ -67,22 +78,18 @@ export const deletedDisks = ({ usesQuorum, leftDisks, connections }: Resource): 
   usesQuorum && leftDisks !== NO_NODES ? nodesIn(leftDisks & ~nodesOf(connections)) : [];
 
 /** This disk has never had `uuid`. A UUID that we created and withdrew unused stands for the same data, so it counts as known. */
-export function isUnknownTo({ backing, known }: Device, uuid: bigint): boolean {
-  if (backing === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
-  const { currentUuid } = backing.superblock;
-  if (currentUuid === 0n || currentUuid === UUID_JUST_CREATED) return false;
-  if ([uuid, currentUuid].every((one) => known.unusedUuids.some((unused) => sameUuid(unused, one))))
-    return false;
-  return relationTo(lineageOf(backing.superblock), uuid) === 'unknown';
+export function isUnknownTo(device: Device, uuid: bigint): boolean {
+  const currentUuid = currentUuidOf(device);
+  if (!isRealUuid(uuid) || !isRealUuid(currentUuid)) return false;
+  const isUnused = (one: bigint): boolean => device.known.unusedUuids.some((unused) => sameUuid(unused, one));
+  if ([uuid, currentUuid].every(isUnused)) return false;
+  return relationTo(lineageOf(superblockOf(device)), uuid) === 'unknown';
 }
 
 /** A reconciliation after a lost Primary is not settled yet (engine.md 5.13). */
-export function hasReconcileHold(device: Device): boolean {
-  return (
-    device.peerDevices.some((peer) => peer.reconciliation !== undefined) ||
-    device.resource.connections.some((connection) => connection.lostPrimary?.stage === 'untold')
-  );
-}
+export const hasReconcileHold = ({ peerDevices, resource }: Device): boolean =>
+  peerDevices.some((peer) => peer.reconciliation !== undefined) ||
+  resource.connections.some((connection) => connection.lostPrimary?.stage === 'untold');
 
 function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlags: number): boolean {
   const pdsk = peer ? peer[side].pdsk : DiskState.DUnknown;
@@ -94,7 +101,7 @@ function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlag
 export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
   const { device } = node;
   if (!mayReturnToUpToDate(node, side) || hasReconcileHold(device)) return false;
-  return (device.backing?.superblock.peers ?? []).every((slot, id) => {
+  return peerSlotsOf(device).every((slot, id) => {
     if (id === device.resource.nodeId || (slot.flags & PeerFlag.FENCING) === 0 || !isAnnounced(slot))
       return true;
     const peer = node.peers.find((candidate) => candidate.peerDevice.peerNodeId === id);
@@ -108,6 +115,9 @@ export function isUnwritten({ exposedUuid, known: { unannouncedUuid } }: Device,
   return sameUuid(unannouncedUuid.uuid, uuid) && sameUuid(unannouncedUuid.predecessor, exposedUuid);
 }
 
+export const standsForExposed = (device: Device, uuid: bigint): boolean =>
+  sameUuid(uuid, device.exposedUuid) || isUnwritten(device, uuid);
+
 /**
  * The Primary has written without this disk, and has no other UpToDate disk now: this one lacks those writes (engine.md
  * 9.1, code 150).
@@ -116,8 +126,7 @@ export function holdsOlderData({ device, peers }: DeviceChange, side: Side): boo
   const { resource, exposedUuid, backing } = device;
   if (!resource.isPrimary || exposedUuid === 0n || backing === undefined) return false;
   if (hasUpToDatePeer(peers, side)) return false;
-  const { currentUuid } = backing.superblock;
-  return !sameUuid(exposedUuid, currentUuid) && !isUnwritten(device, currentUuid);
+  return !standsForExposed(device, backing.superblock.currentUuid);
 }
 
 /**
@@ -132,7 +141,7 @@ export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState):
   // An Outdated disk with newer data would also become our sync source.
   const isAhead = peerDisk === DiskState.Outdated && hasNewerUuidThan(peerDevice, device.exposedUuid);
   if (peerDisk < DiskState.Consistent && !isAhead) return false;
-  return !sameUuid(uuids.currentUuid, device.exposedUuid) && !isUnwritten(device, uuids.currentUuid);
+  return !standsForExposed(device, uuids.currentUuid);
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Values derived from state (engine.md 1.5). `side` picks the old or the new half of a change. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid, sameUuid } from '../model/lineage';
 import {
   type Connection,
   type Device,
@@ -18,6 +18,10 @@ import {
 } from '../model/state-change';
 import { complement, nodesOf, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { awaitsPrecedence } from './far-primaries';
+
+/** The change makes a condition true, or false. */
+export const becomes = (holds: (side: Side) => boolean): boolean => holds('new') && !holds('old');
+export const ceases = (holds: (side: Side) => boolean): boolean => holds('old') && !holds('new');
 
 /** I/O of the resource is suspended for any reason. */
 export function isSuspended(change: StateChange, side: Side): boolean {
@@ -42,6 +46,9 @@ export function hasAccessibleData(node: DeviceChange, side: Side): boolean {
     (peer) => peer[side].pdsk === DiskState.UpToDate && peer.peerDevice.connection.options.allowRemoteRead,
   );
 }
+
+export const isPrimaryWithoutData = (change: StateChange, node: DeviceChange, side: Side): boolean =>
+  change[side].role === Role.Primary && !hasAccessibleData(node, side);
 
 /**
  * A peer has returned with the UUID that this diskless device exposes, and is about to report UpToDate; quorum returns a moment before
@@ -85,16 +92,19 @@ export function isUnstableForIo(node: DeviceChange): boolean {
   });
 }
 
-/** What is reported as `resync-suspended: dependency` and sent as `aftr_isp`. */
-export function combinedDependency(state: Readonly<PeerDeviceState>, device: Readonly<DeviceState>): boolean {
-  if (state.resyncSuspDependency || state.resyncSuspOtherConnection) return true;
-  return isSyncSource(state.repl) && device.disk <= DiskState.Inconsistent;
-}
+export const isInconsistentSource = ({ repl }: PeerDeviceState, { disk }: DeviceState): boolean =>
+  isSyncSource(repl) && disk <= DiskState.Inconsistent;
 
-export function resyncSuspended(state: Readonly<PeerDeviceState>, device: Readonly<DeviceState>): boolean {
-  const { resyncSuspUser, resyncSuspPeer, resyncSuspMaxParallel } = state;
-  return resyncSuspUser || resyncSuspPeer || resyncSuspMaxParallel || combinedDependency(state, device);
-}
+/** What is reported as `resync-suspended: dependency` and sent as `aftr_isp`. */
+export const combinedDependency = (state: PeerDeviceState, device: DeviceState): boolean =>
+  state.resyncSuspDependency || state.resyncSuspOtherConnection || isInconsistentSource(state, device);
+
+/** The resync has to wait whatever this device's other resyncs do. */
+export const isResyncHeldBack = (state: PeerDeviceState): boolean =>
+  state.resyncSuspUser || state.resyncSuspPeer || state.resyncSuspMaxParallel || state.resyncSuspDependency;
+
+export const resyncSuspended = (state: PeerDeviceState, device: DeviceState): boolean =>
+  isResyncHeldBack(state) || combinedDependency(state, device);
 
 const isPrimaryNeighbour = (peer: PeerDeviceChange, side: Side): boolean =>
   peer[side].repl >= ReplicationState.Established && peer.link[side].peerRole === Role.Primary;
@@ -187,17 +197,16 @@ export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => open
 
 export const isOpenForWriting = ({ openCount, writable }: Device): boolean => openCount > 0 && writable;
 
-/** Our own role is never Unknown. */
 export const isPromotion = (change: StateChange): boolean =>
-  change.old.role !== Role.Primary && change.new.role === Role.Primary;
+  becomes((side) => change[side].role === Role.Primary);
 export const isDemotion = (change: StateChange): boolean =>
-  change.old.role === Role.Primary && change.new.role !== Role.Primary;
+  ceases((side) => change[side].role === Role.Primary);
 
 /** The peer is promoted, or connects as Primary. */
 export const gainsPrimary = (link: LinkChange): boolean =>
-  link.old.peerRole !== Role.Primary && link.new.peerRole === Role.Primary;
+  becomes((side) => link[side].peerRole === Role.Primary);
 export const losesPrimary = (link: LinkChange): boolean =>
-  link.old.peerRole === Role.Primary && link.new.peerRole !== Role.Primary;
+  ceases((side) => link[side].peerRole === Role.Primary);
 
 export const hasAttached = (node: DeviceChange): boolean =>
   node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
@@ -213,20 +222,18 @@ export const peerSays = ({ uuids }: PeerDevice, flag: bigint): boolean =>
 export const atMostOutdated = (disk: DiskState): DiskState =>
   disk > DiskState.Outdated ? DiskState.Outdated : disk;
 
+export const getsEstablished = (peer: PeerDeviceChange): boolean =>
+  ceases((side) => peer[side].repl === ReplicationState.Off);
+
 export const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
   repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent;
 /** The peer connects with a disk, or attaches one. */
-export const gainsDisk = (peer: PeerDeviceChange): boolean => !hasDisk(peer.old) && hasDisk(peer.new);
+export const gainsDisk = (peer: PeerDeviceChange): boolean => becomes((side) => hasDisk(peer[side]));
 
 /** A Primary also writes to a peer that has returned with its exposed UUID and is about to report UpToDate: no UUID would show a gap. */
-export const getsWrites = (
-  { device, uuids }: PeerDevice,
-  peer: PeerDeviceState,
-  { disk }: DeviceState,
-): boolean =>
+export const getsWrites = (peerDevice: PeerDevice, peer: PeerDeviceState, { disk }: DeviceState): boolean =>
   shouldReplicate(peer) ||
   (peer.repl === ReplicationState.Established &&
     (peer.pdsk === DiskState.Consistent ||
       (peer.pdsk === DiskState.Outdated && disk === DiskState.Diskless)) &&
-    uuids !== undefined &&
-    sameUuid(uuids.currentUuid, device.exposedUuid));
+    reportsUuid(peerDevice, peerDevice.device.exposedUuid));

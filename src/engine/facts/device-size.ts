@@ -15,20 +15,24 @@ export const smallest = (sizes: readonly number[]): number => {
 export const tellsItsSize = (peer: PeerDevice): boolean =>
   peer.session.haveSizes && (peer.inHandshake || peer.connection.now.cstate >= ConnectionState.Connected);
 
+const tellsDiskSize = (peer: PeerDevice): boolean => wantsBitmap(peer) && tellsItsSize(peer);
+
 /** The smallest last reported size of the disks that connected peers have detached and may attach again; Infinity if there are none. */
 export const roomOnDetachedDisks = ({ peerDevices }: Device): number =>
   peerDevices
-    .filter((peer) => peer.now.pdsk <= DiskState.Diskless && wantsBitmap(peer) && tellsItsSize(peer))
+    .filter((peer) => peer.now.pdsk <= DiskState.Diskless && tellsDiskSize(peer))
     .reduce((room, { sizes }) => (sizes.maxSize > 0 ? Math.min(room, sizes.maxSize) : room), Infinity);
+
+/** A node that has detached may attach again, so its size is unknown unless it has reported it. */
+const isAccountedFor = (peer: PeerDevice): boolean =>
+  !wantsBitmap(peer) || (tellsItsSize(peer) && peer.sizes.maxSize > 0);
 
 /** Does some node have a disk for this device whose size is unknown now? `reached`: the nodes that agreed to a size. */
 export function misses(device: Device, { superblock }: BackingDevice, reached: NodeMask): boolean {
   return superblock.peers.some(({ flags }, nodeId) => {
     if (nodeId === superblock.nodeId || hasNode(reached, nodeId)) return false;
     const peer = device.peerDeviceOf(nodeId);
-    if (peer !== undefined && !wantsBitmap(peer)) return false;
-    // A diskless node may attach again, so it counts as unknown unless it has reported its disk's size.
-    if (peer !== undefined && tellsItsSize(peer) && peer.sizes.maxSize > 0) return false;
+    if (peer !== undefined && isAccountedFor(peer)) return false;
     return (flags & PeerFlag.DEVICE_SEEN) !== 0;
   });
 }
@@ -52,12 +56,12 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
     inUse,
     agreedElsewhere,
   );
-  const there = device.peerDevices.filter((peer) => wantsBitmap(peer) && tellsItsSize(peer));
+  const there = device.peerDevices.filter(tellsDiskSize);
   const room = there.map(({ sizes }) => (sizes.maxSize > 0 ? Math.max(sizes.maxSize, agreedElsewhere) : 0));
   const possible = smallest([backing.maxSectors, ...room]);
   const free = assumePeerHasSpace || !misses(device, backing, NO_NODES);
   const size = free ? possible : smallest([effectiveSize, possible]);
-  return user > 0 && user <= size ? user : size;
+  return user > 0 ? Math.min(user, size) : size;
 }
 
 /**

@@ -5,13 +5,12 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
-import { currentUuidOf } from './data-trust';
+import { currentUuidOf, peerSlotsOf } from './data-trust';
 import { peerSays } from './derived';
 
 export const hasThirdNode = ({ device }: PeerDevice): boolean =>
   device.peerDevices.length > 1 ||
-  (device.backing?.superblock.peers ?? []).filter(({ flags }) => (flags & PeerFlag.HAVE_BITMAP) !== 0)
-    .length > 1;
+  peerSlotsOf(device).filter(({ flags }) => (flags & PeerFlag.HAVE_BITMAP) !== 0).length > 1;
 
 /** The peer says that its disk may lack the last writes under its current UUID (`Device.mayLackWrites`). */
 export const peerMayLackWrites = (peerDevice: PeerDevice): boolean =>
@@ -25,9 +24,7 @@ export function whoLacksWrites(peerDevice: PeerDevice): 'we' | 'peer' | undefine
   return we ? 'we' : 'peer';
 }
 
-/**
- * Our UUIDs say that the peer is in sync, and blocks are out of sync for it: the end of a resync got lost, and writes with it.
- */
+/** Our UUIDs say that the peer is in sync, and blocks are out of sync for it: the end of a resync got lost, and writes with it. */
 export const hasBitsWithoutBitmapUuid = (peer: PeerDevice): boolean =>
   lacksOurWrites(peer) && currentUuidOf(peer.device) !== UUID_JUST_CREATED;
 
@@ -66,7 +63,7 @@ export function hasUnsharedWrites({ device, peers }: DeviceChange): boolean {
         now.repl === ReplicationState.Established &&
         now.pdsk === DiskState.UpToDate,
     );
-  return (device.backing?.superblock.peers ?? []).some(
+  return peerSlotsOf(device).some(
     ({ flags, bitmapIndex }, nodeId) =>
       (flags & PeerFlag.HAVE_BITMAP) !== 0 && !hasAll(nodeId) && slotBits(device, bitmapIndex) > 0,
   );

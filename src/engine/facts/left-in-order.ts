@@ -3,7 +3,7 @@
  * leaves. But if that disk has a newer current UUID, both are Outdated when they meet, so the Primary can continue without both.
  */
 import { votesNeeded } from '../../control/contract/quorum';
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState } from '../../control/contract/states';
 import { slotOf, superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode } from '../node-mask';
@@ -16,8 +16,11 @@ const hasBitmapUuid = ({ device, peerNodeId }: PeerDevice): boolean =>
 const hasOurUuid = (peer: PeerDevice): boolean =>
   peer.now.pdsk === DiskState.UpToDate && !hasBitmapUuid(peer);
 
-const leadsWithOwnDisk = ({ resource, now }: Device): boolean =>
-  resource.usesQuorum && resource.isPrimary && now.disk === DiskState.UpToDate && now.haveQuorum;
+const isQuoratePrimary = ({ resource, now }: Device): boolean =>
+  resource.usesQuorum && resource.isPrimary && now.haveQuorum;
+
+const leadsWithOwnDisk = (device: Device): boolean =>
+  isQuoratePrimary(device) && device.now.disk === DiskState.UpToDate;
 
 const hasLeftInOrder = (peer: PeerDevice): boolean =>
   peer.now.pdsk === DiskState.DUnknown && peer.connection.leftInOrder && wantsBitmap(peer);
@@ -34,9 +37,9 @@ export const isAboutToLeaveBehind = (device: Device): boolean =>
  * An absent node may still be a diskless Primary on our current UUID. It would make every disk UpToDate that leaves us as Outdated with that
  * UUID, so the next one has to come first.
  */
-export function needsUuidBeforePeerLeaves({ resource, now, hasData, newUuid, peerDevices }: Device): boolean {
-  if (!resource.usesQuorum || !resource.isPrimary) return false;
-  if (!now.haveQuorum || !hasData || !newUuid.isNeeded) return false;
+export function needsUuidBeforePeerLeaves(device: Device): boolean {
+  const { newUuid, peerDevices } = device;
+  if (!isQuoratePrimary(device) || !device.hasData || !newUuid.isNeeded) return false;
   const mayHaveIt = (peer: PeerDevice): boolean => newUuid.isBeingCreated || !isKnownToBeOlder(peer);
   return peerDevices.some((peer) => peer.now.pdsk === DiskState.DUnknown && mayHaveIt(peer));
 }
@@ -54,7 +57,6 @@ export function disksOutdatedBy(leaving: PeerDevice): readonly PeerDevice[] {
   if (device.newUuid.isBeingCreated || predecessorOfUnused(device) !== undefined) return [];
   // Required: every majority includes a disk with our current UUID.
   const disks = device.peerDevices.filter(wantsBitmap);
-  const current = disks.filter((peer) => peer.now.repl > ReplicationState.Off && hasOurUuid(peer));
-  if (current.length + 1 < votesNeeded('majority', disks.length + 1)) return [];
+  if (disks.filter(hasOurUuid).length + 1 < votesNeeded('majority', disks.length + 1)) return [];
   return disks.filter(isLeftBehind);
 }

@@ -4,13 +4,13 @@
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
-import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { PeerFlag } from '../../metadata/superblock-flags';
 import { isOlder, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, unusedBitmapIndex } from '../model/meta-data';
 import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { complement, hasNode, nodesIn } from '../node-mask';
-import { currentUuidOf, isUnwritten } from './data-trust';
+import { currentUuidOf, isRealUuid, isSetTo, standsForExposed } from './data-trust';
 import { hasYetToConfirmUuid } from './unflushed-writes';
 import { skippedUuids } from './unused-uuid';
 import { getsBitsOnly } from './derived';
@@ -85,8 +85,10 @@ export function isOnlyCurrentDisk(device: Device): boolean {
   return otherNodes(device).every((node) => {
     const peer = device.peerDeviceOf(node);
     const { flags, bitmapUuid } = slotOf(superblock, node);
-    if ((flags & PeerFlag.HAVE_BITMAP) === 0 && (peer === undefined || !wantsBitmap(peer))) return true;
-    if (peer === undefined || !isOlder(bitmapUuid, superblock.currentUuid)) return false;
+    const hasNoSlot = (flags & PeerFlag.HAVE_BITMAP) === 0;
+    if (peer === undefined) return hasNoSlot;
+    if (hasNoSlot && !wantsBitmap(peer)) return true;
+    if (!isOlder(bitmapUuid, superblock.currentUuid)) return false;
     if (peer.next.repl === ReplicationState.WFBitMapS) return true;
     return !hasNode(device.known.mayBeOnCurrent, node) && outOfSyncBits(peer) > 0;
   });
@@ -99,9 +101,9 @@ export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
 /** The node may have our current UUID despite its older bitmap UUID: unnoticed, by its own or a peer's report, or as no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {
   if (hasNode(device.known.mayBeOnCurrent, node)) return true;
-  const { currentUuid, peers } = superblockOf(device);
+  const { currentUuid } = superblockOf(device);
   const peer = device.peerDeviceOf(node);
-  const { bitmapUuid = 0n } = peers[node] ?? {};
+  const { bitmapUuid } = slotOf(superblockOf(device), node);
   if (peer === undefined || bitmapUuid === 0n || peer.bitmapSlot < 0) return false;
   if (!follows(peer) && sameUuid(peer.known.reportedUuid.uuid, currentUuid)) return true;
   if (peer.now.repl !== ReplicationState.Off) return false;
@@ -120,9 +122,12 @@ export const isAbsentAndInSync = ({ device, now, slot, bitmapSlot }: PeerDevice)
 
 // --- without one, from the peers' reports
 
-/** An UpToDate, connected peer. It stores the data and the UUIDs of a Primary that has no data of its own. */
-export const servesData = ({ now }: PeerDevice): boolean =>
-  now.repl >= ReplicationState.Established && now.pdsk === DiskState.UpToDate;
+/** Only a connected peer is UpToDate. It stores the data and the UUIDs of a Primary that has no data of its own. */
+export const servesData = ({ now }: PeerDevice): boolean => now.pdsk === DiskState.UpToDate;
+
+/** The bitmap UUID that a peer has reported for `node`; 0 if it has sent no UUIDs. */
+export const reportedBitmapUuid = (uuids: PeerUuids | undefined, node: number): bigint =>
+  uuids?.bitmapUuids[node] ?? 0n;
 
 function isNeededWithoutDisk(device: Device): boolean {
   const { peerDevices, resource, options } = device;
@@ -143,7 +148,7 @@ function isNeededWithoutDisk(device: Device): boolean {
 
 function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeData {
   if (servesData(peer)) return 'current';
-  const reported = reports.map(({ bitmapUuids }) => bitmapUuids[peer.peerNodeId] ?? 0n);
+  const reported = reports.map((report) => reportedBitmapUuid(report, peer.peerNodeId));
   const isBehind = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind';
   if (!wantsBitmap(peer)) return reported.every(isBehind) ? 'older' : 'none';
   // A peer that has never met this node has a bitmap UUID for it, although the node got the exposed UUID from us.
@@ -158,38 +163,31 @@ function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
   const hadIt = reportsUuid(peer, device.exposedUuid);
   if (now.repl >= ReplicationState.Established)
     return now.pdsk < DiskState.Inconsistent && wantsBitmap(peer) && hadIt;
-  if (now.pdsk < DiskState.Inconsistent || now.pdsk > DiskState.DUnknown) return false;
   return hadIt || peerUuid === 0n;
 }
 
 /** Our own disk, detached or being resynced, may have the exposed UUID. */
-function mayOwnDiskBeCurrent(device: Device, { bitmapUuids }: PeerUuids): boolean {
+function mayOwnDiskBeCurrent(device: Device, report: PeerUuids): boolean {
   const { exposedUuid, resource } = device;
   const { lastDiskUuid } = device.known;
-  const reported = bitmapUuids[resource.nodeId] ?? 0n;
+  const reported = reportedBitmapUuid(report, resource.nodeId);
   if (readBitmapUuid(reported) !== 'behind') return true;
   // The peer missed the end of a resync: its bitmap UUID is older than what our disk holds.
-  const isCurrent =
-    lastDiskUuid !== 0n && (sameUuid(lastDiskUuid, exposedUuid) || isUnwritten(device, lastDiskUuid));
-  return isCurrent && !sameUuid(reported, exposedUuid);
+  return lastDiskUuid !== 0n && standsForExposed(device, lastDiskUuid) && !sameUuid(reported, exposedUuid);
 }
 
 // --- the disk that a Primary has lost
 
 /** The lost disk has the exposed UUID, so it would be wrongly treated as having the writes from now on. */
-export const isLostDiskCurrent = ({ exposedUuid, known: { lostDiskUuid } }: Device): boolean =>
-  lostDiskUuid !== 0n && sameUuid(lostDiskUuid, exposedUuid);
+export const isLostDiskCurrent = ({ exposedUuid, known }: Device): boolean =>
+  isSetTo(known.lostDiskUuid, exposedUuid);
 
 /** The attaching disk is the lost one, and no write has completed without it, as when all disks run out of space at the same block. */
 export const holdsAllCompleted = (device: Device): boolean =>
-  device.known.lostDiskUuid !== 0n && sameUuid(device.known.lostDiskUuid, currentUuidOf(device));
+  isSetTo(device.known.lostDiskUuid, currentUuidOf(device));
 
 /** The first real UUID that this disk has had: no history, no bitmap UUID. */
-export function isDay0(superblock: Superblock09): boolean {
-  return (
-    superblock.currentUuid !== UUID_JUST_CREATED &&
-    superblock.currentUuid !== 0n &&
-    superblock.historyUuids.every((uuid) => uuid === 0n || sameUuid(uuid, superblock.currentUuid)) &&
-    superblock.peers.every((slot) => slot.bitmapUuid === 0n)
-  );
-}
+export const isDay0 = ({ currentUuid, historyUuids, peers }: Superblock09): boolean =>
+  isRealUuid(currentUuid) &&
+  historyUuids.every((uuid) => uuid === 0n || sameUuid(uuid, currentUuid)) &&
+  peers.every((slot) => slot.bitmapUuid === 0n);

@@ -28,15 +28,11 @@ export const resolvedCurrentUuid = (device: Device, towards: PeerDevice): bigint
 
 /** Our UUIDs have changed since they were last sent to the peer (engine.md 2.7 step 4a). */
 export function announcedUuidsChanged(peerDevice: PeerDevice): boolean {
-  const { device } = peerDevice;
-  if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
-    return device.exposedUuid !== peerDevice.announced.currentUuid;
-  }
+  const { device, announced } = peerDevice;
+  if (device.backing === undefined || device.now.disk < DiskState.Negotiating)
+    return device.exposedUuid !== announced.currentUuid;
   const bitmap = peerDevice.slot?.bitmapUuid ?? 0n;
-  return (
-    resolvedCurrentUuid(device, peerDevice) !== peerDevice.announced.currentUuid ||
-    bitmap !== peerDevice.announced.bitmapUuid
-  );
+  return resolvedCurrentUuid(device, peerDevice) !== announced.currentUuid || bitmap !== announced.bitmapUuid;
 }
 
 /** No handshake may compare a UUID that is about to be replaced, or is not stored yet. */

@@ -1,7 +1,7 @@
 /** Whether a stable sync source is available while we resync from an unstable one (engine.md 5.11). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid } from '../model/lineage';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { hasNode } from '../node-mask';
 import { isSyncTarget, peerSays } from './derived';
@@ -25,8 +25,7 @@ export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side
       return true;
     const stable = peerSays(peerDevice, UUID_FLAG.STABLE);
     // A node with another current UUID than the unstable source is of no use.
-    if (unstable && peerDevice.uuids && !sameUuid(peerDevice.uuids.currentUuid, unstable.currentUuid))
-      return false;
+    if (unstable && !reportsUuid(peerDevice, unstable.currentUuid)) return false;
     // A node that is a sync target itself may report stable, but its data come from a node that may see a Primary.
     return isSyncTarget(other[side].repl) && stable && other[side].pdsk === DiskState.UpToDate;
   });

@@ -1,10 +1,10 @@
 /** The peer has acknowledged writes that it would lose in a power failure, and that will not be resent. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { sameUuid } from '../model/lineage';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { type WriteRequest } from '../model/write-request';
 import { bitOf } from '../node-mask';
+import { isSetTo } from './data-trust';
 import { isConnected } from './derived';
 
 export function hasUnflushed({ connection, device }: PeerDevice, isResent = true): boolean {
@@ -33,7 +33,7 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
   return false;
 }
 const wasLostWithUnflushed = ({ known, device }: PeerDevice): boolean =>
-  known.unflushedUuid !== 0n && sameUuid(known.unflushedUuid, device.exposedUuid);
+  isSetTo(known.unflushedUuid, device.exposedUuid);
 
 /** The peer has sent P_NEG_ACK, or was lost with unflushed writes in its cache. */
 export const hasLostWrites = (peer: PeerDevice): boolean =>
