@@ -8,8 +8,8 @@ const { StandAlone, Disconnecting, Unconnected } = ConnectionState;
 
 function linkRule(from: ConnectionState, to: ConnectionState): StateCode | undefined {
   if (from === to) return undefined;
-  if (from === StandAlone && to === Disconnecting) return StateCode.AlreadyStandAlone;
-  if (from === StandAlone && to !== Unconnected) return StateCode.NeedConnection;
+  if (from === StandAlone && to !== Unconnected)
+    return to === Disconnecting ? StateCode.AlreadyStandAlone : StateCode.NeedConnection;
   if (isDisconnectReason(from) && to !== Unconnected && to !== Disconnecting)
     return StateCode.InTransientState;
   return from === Disconnecting && to !== StandAlone ? StateCode.InTransientState : undefined;

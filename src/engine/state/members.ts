@@ -2,6 +2,7 @@
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
+import { becomes } from '../facts/derived';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
 import { type Device, directlyConnected, ownNode, type PeerDevice, type Resource } from '../model/objects';
@@ -37,7 +38,7 @@ export function updateMembers(change: StateChange, options: ChangeOptions): void
   const isQuorate = change.devices.every((node) => node.new.haveQuorum);
   const members = (options.twopc !== true || isQuorate ? options.reachable : undefined) ?? resource.members;
   const { Connected } = ConnectionState;
-  const joining = change.links.filter((link) => link.old.cstate < Connected && link.new.cstate === Connected);
+  const joining = change.links.filter((link) => becomes((side) => link[side].cstate === Connected));
   const joined = nodesOf(joining.map(({ connection }) => connection));
   noteLeftDisks(resource, joined, false);
   setMembers(resource, members | joined);
@@ -53,7 +54,6 @@ export function adoptMembers(resource: Resource, reachable: NodeMask): void {
     (connection) =>
       hasNode(reachable, connection.peerNodeId) &&
       connection.now.cstate === ConnectionState.Connected &&
-      connection.peerDevices.length > 0 &&
       connection.peerDevices.every((peerDevice) => peerDevice.session.peerQuorate),
   );
   if (quorate || quorateNeighbour) setMembers(resource, reachable);

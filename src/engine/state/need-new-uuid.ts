@@ -4,7 +4,7 @@
  * decides whether the UUID is then created.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
+import { ceases, getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
 import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
@@ -15,8 +15,7 @@ const PEER_HAS_DATA: readonly DiskState[] = [
   DiskState.UpToDate,
 ];
 const losesData = (from: DiskState, to: DiskState): boolean =>
-  PEER_HAS_DATA.includes(from) &&
-  (to < DiskState.Inconsistent || to === DiskState.Outdated || to === DiskState.DUnknown);
+  PEER_HAS_DATA.includes(from) && !PEER_HAS_DATA.includes(to);
 
 /** The new role counts: a node that is demoted in the same change writes no more. */
 const isPrimary = (change: StateChange): boolean => change.new.role === Role.Primary;
@@ -30,17 +29,15 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
     // The peer only confirms that it is Behind. Requesting a UUID would needlessly make the first write after the resync wait for a ping.
     if (to === DiskState.Outdated && isKnownToBeOlder(peerDevice)) return false;
   }
+  if (!isPrimary(change)) return false;
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
   const stopsGettingWrites =
-    getsWrites(peerDevice, peer.old, node.old) &&
-    !getsWrites(peerDevice, peer.new, node.new) &&
-    !isKnownToBeOlder(peerDevice);
-  if ((losesData(from, to) || stopsGettingWrites) && isPrimary(change) && hasData) return true;
+    ceases((side) => getsWrites(peerDevice, peer[side], node[side])) && !isKnownToBeOlder(peerDevice);
+  if ((losesData(from, to) || stopsGettingWrites) && hasData) return true;
   return (
     from === DiskState.DUnknown &&
     (to === DiskState.Diskless || to === DiskState.Failed || to === DiskState.Outdated) &&
     peerDevice.slot?.bitmapUuid === 0n &&
-    isPrimary(change) &&
     node.new.disk === DiskState.UpToDate
   );
 }

@@ -24,14 +24,16 @@ export function noteFarPrimaries(resource: Resource, primaries: NodeMask, areInc
   }
 }
 
+/** Our two-phase commit about a lost peer waits for the end of another node's. */
+const hasQueuedQuestion = ({ twopc }: Resource): boolean => twopc.remoteActive && twopc.asksAboutLostPeer;
+
 /**
  * The Primary voted, and we have lost it since. If it is dead, outdating would leave every disk Outdated. Our own two-phase commit, which
  * is queued, decides instead, as if the loss had come after this one.
  */
 const asksAgain = (resource: Resource, far: NodeMask): boolean =>
   lostSincePrepare(resource, far) === far &&
-  resource.twopc.remoteActive &&
-  resource.twopc.asksAboutLostPeer &&
+  hasQueuedQuestion(resource) &&
   !resource.connections.some(({ next }) => next.peerRole === Role.Primary);
 
 /** Two diskless Primaries need no link between them. With resource-and-stonith the fence-peer handler picks the survivor. */
@@ -44,8 +46,7 @@ function hasPrecedence(resource: Resource, node: number): boolean {
 
 /** The Primary voted before it noticed that it lost us, perhaps its only disk. Our own queued two-phase commit tells it, and decides. */
 function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask): boolean {
-  const { twopc } = resource;
-  if (now.disk !== DiskState.UpToDate || !twopc.remoteActive || !twopc.asksAboutLostPeer) return false;
+  if (now.disk !== DiskState.UpToDate || !hasQueuedQuestion(resource)) return false;
   return peerDevices.every(({ now: { pdsk }, connection, peerNodeId }) =>
     hasNode(far, peerNodeId) ? connection.lastPeerRole === Role.Primary : pdsk !== DiskState.UpToDate,
   );

@@ -2,6 +2,7 @@
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
+  becomes,
   isAheadOrBehind,
   isBitmapExchange,
   isOrBecomesAnyTarget,
@@ -29,7 +30,7 @@ export function checkPeerDeviceRules(
     change[side].role === Role.Primary &&
     peer[side].repl < Established &&
     peer[side].pdsk > DiskState.Outdated;
-  if (unfenced('new') && !unfenced('old')) return isIoHeld === true ? undefined : StateCode.PrimaryNop;
+  if (becomes(unfenced)) return isIoHeld === true ? undefined : StateCode.PrimaryNop;
   return diskRules(change, node, peer) ?? replicationRules(peer) ?? bitmapRule(peer);
 }
 
@@ -42,12 +43,10 @@ function bitmapRule({ peerDevice, old, new: { pdsk } }: PeerDeviceChange): State
 
 /** V18-V20. */
 function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): StateCode | undefined {
-  const beginsToSyncWithout = (from: DiskState, to: DiskState): boolean =>
-    peer.new.repl > Established &&
-    to < DiskState.Inconsistent &&
-    !(peer.old.repl > Established && from < DiskState.Inconsistent);
-  if (beginsToSyncWithout(node.old.disk, node.new.disk)) return StateCode.NoLocalDisk;
-  if (beginsToSyncWithout(peer.old.pdsk, peer.new.pdsk)) return StateCode.NoRemoteDisk;
+  const beginsToSyncWithout = (disk: (side: Side) => DiskState): boolean =>
+    becomes((side) => peer[side].repl > Established && disk(side) < DiskState.Inconsistent);
+  if (beginsToSyncWithout((side) => node[side].disk)) return StateCode.NoLocalDisk;
+  if (beginsToSyncWithout((side) => peer[side].pdsk)) return StateCode.NoRemoteDisk;
   const outdates = node.old.disk > DiskState.Outdated && node.new.disk === DiskState.Outdated;
   return outdates && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : undefined;
 }

@@ -1,12 +1,11 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
 import { diskStateFromMetadata, holdsOlderData, isUnknownTo } from '../facts/data-trust';
-import { peerSays } from '../facts/derived';
 import { missesPrimary } from '../facts/far-primaries';
 import { type PeerDevice } from '../model/objects';
 import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { raiseDisk } from './raise-disk';
+import { isPeerStable } from './sanitize-disk';
 import { type TransactionNotes } from './transaction-notes';
 
 type Result = ReplicationState | 'no-result' | undefined;
@@ -68,8 +67,7 @@ function negotiatedDisk(node: OpenDeviceChange, partners: readonly OpenPeerDevic
   if (good.length === 0)
     return holdsOlderData(node, 'new') ? DiskState.Detaching : diskStateFromMetadata(node, 'new');
   // These peers get the writes of a Primary that we do not reach, as when we connect to them.
-  const isStable = ({ peerDevice }: OpenPeerDeviceChange): boolean => peerSays(peerDevice, UUID_FLAG.STABLE);
-  if (missesPrimary(node.device.resource) && !good.some(isStable)) return DiskState.Outdated;
+  if (missesPrimary(node.device.resource) && !good.some(isPeerStable)) return DiskState.Outdated;
   // A split brain is ignored while a Primary writes to that peer. The peer's data are the ones in use, so our disk is Outdated.
   const hasDiverged = (peer: OpenPeerDeviceChange): boolean =>
     resultOf(peer) === ReplicationState.Established && isUnknownTo(node.device, peer.peerDevice.peerUuid);

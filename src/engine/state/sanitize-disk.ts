@@ -11,8 +11,9 @@ import {
   mayReturnToUpToDate,
   diskStateFromMetadata,
 } from '../facts/data-trust';
-import { gainsPrimary, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import { ceases, gainsPrimary, getsEstablished, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
+import { reportedBitmapUuid } from '../facts/node-data';
 import { reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import {
@@ -25,12 +26,12 @@ import {
 import { adoptDiskState, raiseDisk } from './raise-disk';
 import { type TransactionNotes } from './transaction-notes';
 
-const isPeerStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.STABLE);
+export const isPeerStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.STABLE);
 const hasGotStable = (peer: PeerDeviceChange): boolean => peerSays(peer.peerDevice, UUID_FLAG.GOT_STABLE);
 const hasPeersCurrentUuid = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
   reportsUuid(peer.peerDevice, currentUuidOf(node.device));
 /** Some peer has data that we lack, whatever another peer reports. */
-const awaitsResync = ({ peers }: OpenDeviceChange): boolean =>
+const awaitsResync = ({ peers }: DeviceChange): boolean =>
   peers.some((peer) => isOrBecomesSyncTarget(peer.new.repl));
 
 /**
@@ -73,10 +74,8 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
     );
     if (good) raiseDisk(node.device, 'meta-data');
   }
-  const established =
-    peer.old.repl < ReplicationState.Established && peer.new.repl >= ReplicationState.Established;
   if (node.new.disk !== DiskState.Consistent) return;
-  if ((established || endsDoubt(node, peer)) && raiseDisk(node.device, 'meta-data')) return;
+  if ((getsEstablished(peer) || endsDoubt(node, peer)) && raiseDisk(node.device, 'meta-data')) return;
   if (peer.old.pdsk === DiskState.Consistent && peer.new.pdsk === DiskState.UpToDate && isPeerStable(peer))
     raiseDisk(node.device, 'equal-peer');
 }
@@ -85,7 +84,7 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
 function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDeviceChange): boolean {
   const isDemoted = link.old.peerRole === Role.Primary && link.new.peerRole === Role.Secondary;
   if (isDemoted && pdsk === DiskState.Diskless) return !mayReturnToUpToDate(node, 'old');
-  return hasSeenNewerData(node, 'old') && !hasSeenNewerData(node, 'new');
+  return ceases((side) => hasSeenNewerData(node, side));
 }
 
 /**
@@ -107,10 +106,7 @@ export function meetsDisklessPrimary(
 ): 'our-data' | 'other-data' | undefined {
   const connects = peer.link.old.peerRole === Role.Unknown && peer.link.new.peerRole === Role.Primary;
   if (!connects || !isDetached(peer.new.pdsk) || node.new.disk < DiskState.Negotiating) return undefined;
-  const isTargetElsewhere = node.peers.some(
-    (other) => other !== peer && isOrBecomesSyncTarget(other.new.repl),
-  );
-  return hasPeersCurrentUuid(node, peer) && !isTargetElsewhere ? 'our-data' : 'other-data';
+  return hasPeersCurrentUuid(node, peer) && !awaitsResync(node) ? 'our-data' : 'other-data';
 }
 
 /** S22. */
@@ -171,11 +167,10 @@ export function distrustOlderPeer(
   if (isPrimary || !reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
   const { peerUuid, peerNodeId } = peer.peerDevice;
   // A peer with the same UUID and out-of-sync bits for it has no newer data.
-  const isLeftBy = ({ new: { pdsk }, peerDevice: { uuids } }: OpenPeerDeviceChange): boolean =>
+  const isLeftBy = ({ new: { pdsk }, peerDevice: other }: OpenPeerDeviceChange): boolean =>
     pdsk === DiskState.UpToDate &&
-    uuids !== undefined &&
-    !sameUuid(uuids.currentUuid, peerUuid) &&
-    sameUuid(uuids.bitmapUuids[peerNodeId] ?? 0n, peerUuid);
+    !sameUuid(other.peerUuid, peerUuid) &&
+    sameUuid(reportedBitmapUuid(other.uuids, peerNodeId), peerUuid);
   if (peerUuid !== 0n && node.peers.some(isLeftBy)) peer.new.pdsk = DiskState.Outdated;
 }
 

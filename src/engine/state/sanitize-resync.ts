@@ -1,6 +1,14 @@
 /** Sanitize: which peer may run its resync now, and its consequences (engine.md 2.3, S11-S14, S24). */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { isPromotion, isSyncSource, isSyncTarget, resyncSuspended } from '../facts/derived';
+import {
+  becomes,
+  ceases,
+  isPromotion,
+  isResyncHeldBack,
+  isSyncSource,
+  isSyncTarget,
+  resyncSuspended,
+} from '../facts/derived';
 import { outOfSyncBits } from '../model/meta-data';
 import {
   type OpenChange,
@@ -13,30 +21,18 @@ import {
 export const BITS_WORTH_A_SWITCH = 256;
 
 const isCandidate = (peer: OpenPeerDeviceChange): boolean =>
-  isSyncTarget(peer.new.repl) &&
-  !peer.new.resyncSuspDependency &&
-  !peer.new.resyncSuspPeer &&
-  !peer.new.resyncSuspUser &&
-  !peer.new.resyncSuspMaxParallel &&
-  peer.new.pdsk >= DiskState.Outdated;
+  isSyncTarget(peer.new.repl) && !isResyncHeldBack(peer.new) && peer.new.pdsk >= DiskState.Outdated;
 
 function desiredTarget(node: OpenDeviceChange): OpenPeerDeviceChange | undefined {
   const bits = (peer: OpenPeerDeviceChange): number => outOfSyncBits(peer.peerDevice);
-  let desired: OpenPeerDeviceChange | undefined;
-  let current: OpenPeerDeviceChange | undefined;
-  let fewest = Infinity;
-  for (const peer of node.peers) {
-    if (!isCandidate(peer)) continue;
-    // In a full sync only the peer that has agreed to it knows that it is a source, and reports which other nodes are in sync.
-    if (peer.old.repl === ReplicationState.SyncTarget || peer.old.repl === ReplicationState.StartingSyncT)
-      current = peer;
-    const count = bits(peer);
-    if (count <= fewest) {
-      fewest = count;
-      desired = peer;
-    }
-  }
-  if (current && bits(current) < fewest + BITS_WORTH_A_SWITCH) desired = current;
+  const candidates = node.peers.filter(isCandidate);
+  const fewest = Math.min(...candidates.map(bits));
+  // In a full sync only the peer that has agreed to it knows that it is a source, and reports which other nodes are in sync.
+  const current = candidates.findLast(
+    ({ old }) => old.repl === ReplicationState.SyncTarget || old.repl === ReplicationState.StartingSyncT,
+  );
+  const keepsSource = current !== undefined && bits(current) < fewest + BITS_WORTH_A_SWITCH;
+  const desired = keepsSource ? current : candidates.findLast((peer) => bits(peer) === fewest);
   const active = node.peers.find((peer) => peer.new.resyncActive);
   return active && active !== desired ? undefined : desired;
 }
@@ -55,9 +51,8 @@ export function selectSyncTarget(node: OpenDeviceChange): void {
 
 /** A sync source pauses while it is a sync target itself, or while the resync is suspended for another reason. */
 export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  const newlySource =
-    peer.new.repl === ReplicationState.SyncSource && peer.old.repl !== ReplicationState.SyncSource;
-  if (newlySource && node.peers.some((other) => other !== peer && isSyncTarget(other.new.repl))) {
+  const newlySource = becomes((side) => peer[side].repl === ReplicationState.SyncSource);
+  if (newlySource && node.peers.some((other) => isSyncTarget(other.new.repl))) {
     peer.new.resyncSuspOtherConnection = true;
   }
   if (isSyncSource(peer.new.repl))
@@ -68,7 +63,7 @@ export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChan
 
 /** S14: a full sync from one peer makes the other peers wait as sources. */
 export function pauseOtherPeers(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  if (peer.new.repl !== ReplicationState.StartingSyncT || peer.old.repl === peer.new.repl) return;
+  if (!becomes((side) => peer[side].repl === ReplicationState.StartingSyncT)) return;
   for (const { new: other } of node.peers)
     if (other.pdsk >= DiskState.Inconsistent && other.repl === ReplicationState.Established)
       other.repl = ReplicationState.PausedSyncT;
@@ -84,15 +79,15 @@ export function settleReplication(
   const weAre = (side: Side): boolean => node[side].disk === DiskState.Inconsistent && connected(side);
   const peerIs = (side: Side): boolean => peer[side].pdsk === DiskState.Inconsistent && connected(side);
   const { peerDevice } = peer;
-  if ((weAre('new') && !weAre('old')) || (isSyncTarget(peer.new.repl) && !isSyncTarget(peer.old.repl))) {
+  if (becomes(weAre) || becomes((side) => isSyncTarget(peer[side].repl))) {
     peer.new.peerReplication = peerDevice.session.peerReplicationNext;
   }
-  if ((peerIs('new') && !peerIs('old')) || (isSyncSource(peer.new.repl) && !isSyncSource(peer.old.repl))) {
+  if (becomes(peerIs) || becomes((side) => isSyncSource(peer[side].repl))) {
     peer.new.replication = peerDevice.session.replicationNext;
   }
   // A target sends no flush request to a Secondary source, so it could finish without the first writes after our promotion.
   const promotes = isPromotion(change) && isSyncSource(peer.old.repl);
-  if (promotes || (peer.old.pdsk === DiskState.Inconsistent && peer.new.pdsk !== DiskState.Inconsistent)) {
+  if (promotes || ceases((side) => peer[side].pdsk === DiskState.Inconsistent)) {
     peer.new.replication = true;
   }
 }

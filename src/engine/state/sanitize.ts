@@ -1,7 +1,16 @@
 /** Sanitize: the implications of an edit, in the order of engine.md 2.3. Later rules see the effect of earlier ones. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { isDetached } from '../facts/data-trust';
-import { hasAccessibleData, isDemotion, isFailure, isOpenForWriting, isSuspended } from '../facts/derived';
+import { isDetached, isStale } from '../facts/data-trust';
+import {
+  becomes,
+  ceases,
+  hasAccessibleData,
+  isDemotion,
+  isFailure,
+  isOpenForWriting,
+  isPrimaryWithoutData,
+  isSuspended,
+} from '../facts/derived';
 import { distantNodes, settleFarPrimaries } from '../facts/far-primaries';
 import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { computeQuorum } from '../facts/quorum-view';
@@ -13,6 +22,7 @@ import {
   type OpenDeviceChange,
   type OpenLinkChange,
   type OpenPeerDeviceChange,
+  type Side,
 } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
 import { clampByReplication } from './repl-clamp';
@@ -35,8 +45,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
   for (const link of change.links)
     if (link.new.cstate < ConnectionState.Connected) link.new.peerRole = Role.Unknown;
   for (const { link, new: state } of change.devices.flatMap(({ peers }) => peers))
-    if (link.old.cstate >= ConnectionState.Connected && link.new.cstate < ConnectionState.Connected)
-      state.repl = ReplicationState.Off;
+    if (ceases((side) => link[side].cstate === ConnectionState.Connected)) state.repl = ReplicationState.Off;
   const maybeCrashedPrimary = change.links.some((link) => isMaybeCrashedPrimary(link, options));
   settleFarPrimaries(change);
   for (const node of change.devices) {
@@ -48,7 +57,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
 }
 
 function isMaybeCrashedPrimary(link: OpenLinkChange, options: ChangeOptions): boolean {
-  if (link.old.peerRole !== Role.Primary || link.old.cstate !== ConnectionState.Connected) return false;
+  if (link.old.peerRole !== Role.Primary) return false;
   const { cstate } = link.new;
   if (cstate === ConnectionState.Disconnecting) return options.hard === true;
   return isFailure(cstate);
@@ -97,13 +106,7 @@ function sanitizeDevice(
 /** What ends with a connection or a disk, S6 to S10. */
 function sanitizeLink(change: OpenChange, node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   const state = peer.new;
-  if (state.repl < ReplicationState.Established) {
-    state.resyncSuspPeer = false;
-    if (state.pdsk > DiskState.DUnknown || state.pdsk < DiskState.Inconsistent || mayHaveBecomeUpToDate(peer))
-      state.pdsk = DiskState.DUnknown;
-  }
-  if (peer.old.repl >= ReplicationState.Established && state.repl < ReplicationState.Established)
-    state.resyncActive = false;
+  if (state.repl < ReplicationState.Established) sanitizeAbsentPeer(change, peer);
   const isAlone = peer.link.new.cstate === ConnectionState.StandAlone;
   if (isAlone && node.new.disk === DiskState.Diskless && change.new.role === Role.Secondary)
     state.resyncSuspDependency = false;
@@ -113,15 +116,17 @@ function sanitizeLink(change: OpenChange, node: OpenDeviceChange, peer: OpenPeer
       state.repl = ReplicationState.Established;
     state.resyncActive = false;
   }
-  if (
-    peer.peerDevice.connection.options.fencing === 'resource-and-stonith' &&
-    change.new.role === Role.Primary &&
-    state.repl < ReplicationState.Established &&
-    state.pdsk === DiskState.DUnknown &&
-    (change.old.role !== Role.Primary || peer.old.pdsk !== DiskState.DUnknown)
-  ) {
+}
+
+function sanitizeAbsentPeer(change: OpenChange, peer: OpenPeerDeviceChange): void {
+  const state = peer.new;
+  state.resyncSuspPeer = false;
+  if (!isStale(state.pdsk) || mayHaveBecomeUpToDate(peer)) state.pdsk = DiskState.DUnknown;
+  if (peer.old.repl >= ReplicationState.Established) state.resyncActive = false;
+  const needsFencing = (side: Side): boolean =>
+    change[side].role === Role.Primary && peer[side].pdsk === DiskState.DUnknown;
+  if (peer.peerDevice.connection.options.fencing === 'resource-and-stonith' && becomes(needsFencing))
     peer.link.new.suspFencing = true;
-  }
 }
 
 /** Computes quorum. With `quorum off` the result is only logged, not enforced. */
@@ -164,16 +169,12 @@ function doubtAfterLostPrimary(change: OpenChange, node: OpenDeviceChange): void
   if (!isSoleAuthority(node)) node.new.disk = DiskState.Consistent;
 }
 
-function isSoleAuthority(node: OpenDeviceChange): boolean {
-  const lost = node.peers.filter(
-    (peer) => peer.link.old.peerRole === Role.Primary && peer.link.new.cstate < ConnectionState.Connected,
-  );
-  return (
-    lost.length > 0 &&
-    lost.every((peer) => peer.old.pdsk <= DiskState.Outdated) &&
-    !node.peers.some((peer) => !lost.includes(peer) && peer.new.pdsk >= DiskState.Consistent)
-  );
-}
+/** The lost Primary had no good disk, and no remaining peer has one. */
+const isSoleAuthority = ({ peers }: OpenDeviceChange): boolean =>
+  peers.every(({ link, old, new: { pdsk } }) => {
+    const isLost = link.old.peerRole === Role.Primary && link.new.cstate < ConnectionState.Connected;
+    return isLost ? old.pdsk <= DiskState.Outdated : pdsk < DiskState.Consistent;
+  });
 
 /** There are members that we are not directly connected to: we cannot tell whether they have outdated themselves. */
 const hasDistantMembers = (resource: Resource): boolean =>
@@ -184,21 +185,21 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
   const { resource } = change;
   const state = change.new;
   const suspendsWithoutData = resource.options.onNoDataAccessible === 'suspend-io';
-  const lacksData = (node: OpenDeviceChange, side: 'old' | 'new'): boolean =>
-    change[side].role === Role.Primary && !hasAccessibleData(node, side);
   if (change.devices.every((node) => hasAccessibleData(node, 'new'))) {
     state.awaitsOutdating ||=
       state.role === Role.Primary &&
-      change.devices.some((node) => lacksData(node, 'old')) &&
+      change.devices.some((node) => isPrimaryWithoutData(change, node, 'old')) &&
       suspendsWithoutData &&
       hasDistantMembers(resource);
     state.suspNoData = state.awaitsOutdating;
   }
-  const losesData = change.devices.some((node) => lacksData(node, 'new') && !lacksData(node, 'old'));
+  const losesData = change.devices.some((node) =>
+    becomes((side) => isPrimaryWithoutData(change, node, side)),
+  );
   if (losesData && suspendsWithoutData) state.suspNoData = true;
   state.suspQuorum =
     resource.options.onNoQuorum === 'suspend-io' && change.devices.some((node) => !node.new.haveQuorum);
-  const resumes = !change.old.suspUuid && isSuspended(change, 'old') && !isSuspended(change, 'new');
+  const resumes = !change.old.suspUuid && ceases((side) => isSuspended(change, side));
   if (resumes && change.devices.some((node) => node.device.newUuid.isNeeded)) state.suspUuid = true;
   if (options.fsIgnOpeners === true && isDemotion(change) && resource.devices.some(isOpenForWriting))
     state.failIo = true;

@@ -2,11 +2,15 @@
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
+  becomes,
+  ceases,
   gainsPrimary,
+  getsEstablished,
   hasAccessibleData,
   isDemotion,
   isOpenForWriting,
   isOpenReadOnly,
+  isPrimaryWithoutData,
   isPromotion,
   isSyncTarget,
 } from '../facts/derived';
@@ -83,12 +87,9 @@ function becomesOutdatedFromBelow(node: DeviceChange): boolean {
 /** V13-V16. */
 function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
-  const hadData = hasAccessibleData(node, 'old');
-  const hasData = hasAccessibleData(node, 'new');
-  if (change.new.role === Role.Primary && !hasData && !(change.old.role === Role.Primary && !hadData)) {
+  if (becomes((side) => isPrimaryWithoutData(change, node, side))) return StateCode.NoUpToDateDisk;
+  if (isOpenReadOnly(device) && ceases((side) => hasAccessibleData(node, side)))
     return StateCode.NoUpToDateDisk;
-  }
-  if (isOpenReadOnly(device) && hadData && !hasData) return StateCode.NoUpToDateDisk;
   if (
     (change.old.role === Role.Secondary ||
       (node.old.haveQuorum && !isCommit(options) && !gainsDisk(node) && !waitsForResync(node))) &&
@@ -112,7 +113,7 @@ const isCommit = ({ prepared }: ChangeOptions): boolean => prepared === true;
 /** An additional disk may raise the number of copies that quorum needs. If it were refused for that, it would never be resynced. */
 const gainsDisk = ({ old, new: now, peers }: DeviceChange): boolean =>
   (old.disk === DiskState.Attaching && now.disk === DiskState.Negotiating) ||
-  peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.repl !== ReplicationState.Off) ||
+  peers.some(getsEstablished) ||
   peers.some((peer) => peer.old.pdsk === DiskState.Diskless && peer.new.pdsk === DiskState.Negotiating);
 
 /** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would stay different. */

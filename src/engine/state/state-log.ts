@@ -2,12 +2,11 @@
 import { stateCodeText } from '../../control/contract/codes';
 import {
   connectionStateName,
-  DiskState,
   diskStateName,
   replicationStateName,
   roleName,
 } from '../../control/contract/states';
-import { isSuspendedByFencing, isSyncSource, resyncSuspended } from '../facts/derived';
+import { isInconsistentSource, isSuspendedByFencing, resyncSuspended } from '../facts/derived';
 import { type LoggedObject, logLine } from '../model/object-log';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 
@@ -38,7 +37,7 @@ function resyncReasons(node: DeviceChange, peer: PeerDeviceChange, side: Side): 
     state.resyncSuspDependency && 'after dependency',
     state.resyncSuspOtherConnection && 'connection dependency',
     state.resyncSuspMaxParallel && 'max-parallel',
-    isSyncSource(state.repl) && node[side].disk <= DiskState.Inconsistent && 'disk inconsistent',
+    isInconsistentSource(state, node[side]) && 'disk inconsistent',
   ]);
 }
 

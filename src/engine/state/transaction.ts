@@ -24,11 +24,12 @@ import { logChange, logRefusal } from './state-log';
  */
 export function changeState(resource: Resource, options: ChangeOptions, edit = (): void => {}): StateCode {
   const { transaction } = resource;
-  if (transaction.open) throw new Error(`state change within a state change (${options.tag ?? ''})`);
+  const { tag = '' } = options;
+  if (transaction.open) throw new Error(`state change within a state change (${tag})`);
   transaction.open = true;
   try {
     edit();
-    return endChange(openChange(resource, options.tag ?? ''), options);
+    return endChange(openChange(resource, tag), options);
   } finally {
     discardEdits(resource);
     transaction.open = false;
@@ -56,7 +57,7 @@ export function refreshDerivedState(resource: Resource, tag: string): void {
 
 function endChange(change: OpenChange, options: ChangeOptions): StateCode {
   const { members } = change.resource;
-  if (options.twopc === true && options.reachable !== undefined && options.prepare !== true) {
+  if (options.twopc === true && options.reachable !== undefined) {
     adoptMembers(change.resource, options.reachable);
   }
   const recalculates = options.forceRecalc === true || change.resource.members !== members;
@@ -107,12 +108,7 @@ function hasPendingResult(change: OpenChange): boolean {
 
 function discardEdits(resource: Resource): void {
   resource.transaction.raised.clear();
-  Object.assign(resource.next, resource.now);
-  for (const connection of resource.connections) Object.assign(connection.next, connection.now);
-  for (const device of resource.devices) {
-    Object.assign(device.next, device.now);
-    for (const peerDevice of device.peerDevices) Object.assign(peerDevice.next, peerDevice.now);
-  }
+  for (const { old, new: next } of recordsOf(openChange(resource, ''))) Object.assign(next, old);
 }
 
 /** Runs `work` as a task, after the deferred actions of everything committed so far (WAIT_COMPLETE in engine.md 2.1). */
