@@ -65,15 +65,21 @@ class Coordinator implements LocalTransaction {
   private startedAt = 0;
   private retries = 0;
   private infoTexts: string[] = [];
+  /** The peer that this change connects, or disconnects. */
+  private readonly joining: Connection | undefined;
+  private readonly leaving: Connection | undefined;
 
   constructor(
     readonly resource: Resource,
     readonly change: ClusterChange,
     private readonly done: ChangeDone,
-  ) {}
+  ) {
+    if (change.kind === 'connect') this.joining = change.target;
+    if (change.kind === 'disconnect') this.leaving = change.target;
+  }
 
   begin(): void {
-    const { resource, change } = this;
+    const { resource, change, joining } = this;
     const { twopc, devices, connections, host } = resource;
     if (twopc.local !== this) return;
     const mayBegin = (): boolean => change.kind === 'disconnect' || !connections.some(isComparing84);
@@ -93,9 +99,8 @@ class Coordinator implements LocalTransaction {
     }
     if (twopc.remote !== undefined) return this.waitForRemote();
     if (change.resize === undefined) devices.forEach(host.actions.storeVote);
-    if (change.kind === 'connect' && (isChangingUuid(resource) || devices.some(({ vote }) => vote.isStoring)))
-      return this.retryOrFinish(StateCode.ConcurrentStateChange);
-    if (change.kind === 'connect' && change.target !== undefined && hangsTooLongFor(change.target))
+    const isStoring = devices.some(({ vote }) => vote.isStoring);
+    if (joining && (isChangingUuid(resource) || isStoring || hangsTooLongFor(joining)))
       return this.retryOrFinish(StateCode.ConcurrentStateChange);
     this.prepare();
   }
@@ -123,21 +128,20 @@ class Coordinator implements LocalTransaction {
   }
 
   private prepare(): void {
-    const { resource, change } = this;
-    const { ports } = resource.host;
+    const { resource, change, joining, leaving } = this;
     const { target } = change;
-    if (target && change.kind !== 'connect' && target.now.cstate !== ConnectionState.Connected)
+    if (target && !joining && target.now.cstate !== ConnectionState.Connected)
       return this.finish(StateCode.NeedConnection);
-    do this.tid = ports.random.below(0x1_0000_0000);
+    do this.tid = resource.host.ports.random.below(0x1_0000_0000);
     while (this.tid === 0);
     resource.twopc.notePrepared(directlyConnected(resource));
     const reach = this.reachImmediately();
     this.startedAt = resource.time;
     this.votes.clear();
     this.outcome = emptyOutcome(reach);
-    if (change.kind === 'disconnect' && target !== undefined) {
-      this.outcome.targetReachable = nodeBit(target.peerNodeId);
-      this.outcome.reachable &= ~nodeBit(target.peerNodeId);
+    if (leaving) {
+      this.outcome.targetReachable = nodeBit(leaving.peerNodeId);
+      this.outcome.reachable &= ~nodeBit(leaving.peerNodeId);
     }
     const peers = resource.connections.filter((connection) => hasNode(reach, connection.peerNodeId));
     if (peers.length === 0) return this.finish(this.changeLocally(reach));
@@ -150,7 +154,7 @@ class Coordinator implements LocalTransaction {
       requestPing(peer, () => undefined);
     }
     this.timer = resource.after(resource.options.twopcTimeout * 100, () => this.conclude(StateCode.Timeout));
-    if (change.kind === 'connect' && target !== undefined) beginHandshake(target);
+    if (joining) beginHandshake(joining);
     this.evaluate();
   }
 
@@ -158,9 +162,8 @@ class Coordinator implements LocalTransaction {
     const { resource, change, tid } = this;
     const plan = change.resize;
     if (plan === undefined) {
-      const text = describeChange(resource.nodeId, change.target?.peerNodeId ?? -1, this.word);
-      logLine(resource, 'info', `Preparing cluster-wide state change ${tid}: ${text}`);
-      return;
+      const text = describeChange(resource.nodeId, this.targetNodeId, this.word);
+      return logLine(resource, 'info', `Preparing cluster-wide state change ${tid}: ${text}`);
     }
     const own = maximumSize(plan.device);
     this.outcome.weakNodes = BigInt(own);
@@ -176,6 +179,9 @@ class Coordinator implements LocalTransaction {
     const { userSize, ddsFlags } = resize;
     peer.link.sendData({ type: 'P_TWOPC_PREP_RSZ', ...request, userSize, ddsFlags });
   }
+  private get targetNodeId(): number {
+    return this.change.target?.peerNodeId ?? -1;
+  }
   private request(nodesToReach: NodeMask) {
     return {
       volume: this.change.volume,
@@ -183,7 +189,7 @@ class Coordinator implements LocalTransaction {
       // In a resize, the field of the reachable nodes carries the size.
       flags: TWOPC_FLAG.HAS_FLAGS | (this.change.resize ? 0 : TWOPC_FLAG.HAS_REACHABLE),
       initiatorNodeId: this.resource.nodeId,
-      targetNodeId: this.change.target?.peerNodeId ?? -1,
+      targetNodeId: this.targetNodeId,
       nodesToReach,
     };
   }
@@ -195,7 +201,7 @@ class Coordinator implements LocalTransaction {
     const vote = voteIn(reply);
     this.votes.set(connection, vote);
     if (vote === 'yes') {
-      this.outcome[this.isLeaving(connection) ? 'targetReachable' : 'reachable'] |= reply.reachableNodes;
+      this.outcome[connection === this.leaving ? 'targetReachable' : 'reachable'] |= reply.reachableNodes;
       mergePrimaries(this.outcome, reply, this.change.resize !== undefined);
     }
     const { name, peerNodeId } = connection;
@@ -203,14 +209,11 @@ class Coordinator implements LocalTransaction {
       this.infoTexts.push(`Declined by peer ${name} (id: ${peerNodeId}), see the kernel log there\n`);
     this.evaluate();
   }
-  private isLeaving(peer: Connection): boolean {
-    return this.change.kind === 'disconnect' && peer === this.change.target;
-  }
   /** A neighbour is gone that had yet to reply, or that is to be connected (engine.md 7.4). */
   onConnectionLost(connection: Connection): void {
     if (!this.preparing) return;
-    const isNeeded = this.change.kind === 'connect' && connection === this.change.target;
-    if (isNeeded || this.votes.get(connection) === 'pending') this.votes.set(connection, 'retry');
+    if (connection === this.joining || this.votes.get(connection) === 'pending')
+      this.votes.set(connection, 'retry');
     // The verdict must not be sent on the next connection.
     else this.votes.delete(connection);
     this.evaluate();
@@ -222,16 +225,15 @@ class Coordinator implements LocalTransaction {
 
   /** Concludes if all votes are in. Also called when the handshake of a connect has made progress. */
   evaluate(): void {
-    const { change, votes } = this;
+    const { joining, votes } = this;
     if (!this.preparing) return;
     if (anyVote(votes, 'retry')) return this.conclude(StateCode.ConcurrentStateChange);
-    const connects = change.kind === 'connect' && change.target;
-    const handshake = connects ? handshakeOutcome(connects.peerDevices) : undefined;
+    const handshake = joining && handshakeOutcome(joining.peerDevices);
     if (handshake === 'retry') return this.conclude(StateCode.HandshakeRetry);
     if (handshake === 'disconnect') return this.conclude(StateCode.HandshakeDisconnect);
     // A connect fails at the first refusal, any other change once all nodes have voted.
     const isPending = anyVote(votes, 'pending') || handshake === 'pending';
-    if (anyVote(votes, 'no') && (connects || !isPending)) return this.conclude(StateCode.RefusedByPeer);
+    if (anyVote(votes, 'no') && (joining || !isPending)) return this.conclude(StateCode.RefusedByPeer);
     if (!isPending && !storesOutdated(this.resource, this.word, 'disk', () => this.evaluate()))
       this.conclude(StateCode.ClusterWideSuccess);
   }
@@ -244,8 +246,10 @@ class Coordinator implements LocalTransaction {
     this.timer?.cancel();
     let code = proposed;
     const { resize } = this.change;
-    if (code === StateCode.ClusterWideSuccess && resize !== undefined) return this.concludeResize(resize);
-    if (code === StateCode.ClusterWideSuccess) code = this.checkOutcome();
+    if (code === StateCode.ClusterWideSuccess) {
+      if (resize !== undefined) return this.concludeResize(resize);
+      code = this.checkOutcome();
+    }
     if (code >= StateCode.Success) return this.commitCluster();
     this.sendVerdict('P_TWOPC_ABORT');
     const text = `Aborting cluster-wide state change ${this.tid} (${this.elapsed()}ms) rv = ${code}`;
@@ -281,40 +285,37 @@ class Coordinator implements LocalTransaction {
 
   /** Own contribution and local vetoes (engine.md 7.2 step 8). */
   private checkOutcome(): number {
-    const { resource, outcome, change } = this;
+    const { resource, outcome, change, joining, leaving } = this;
     // A Primary was lost after it voted: a commit would outdate every disk for a Primary that may be dead.
     if (lostSincePrepare(resource, outcome.primaryNodes) !== NO_NODES) return StateCode.ConcurrentStateChange;
-    if (change.kind === 'empty' && outdatesFirst(resource, outcome)) return StateCode.ConcurrentStateChange;
-    if (change.kind === 'empty' && cannotBeOutdated(resource, outcome)) return StateCode.LowerThanOutdated;
-    const roleChange = changedField(this.word, 'role');
-    const promoting = roleChange === Role.Primary && change.kind !== 'connect';
-    const staysPrimary = resource.isPrimary && (roleChange === undefined || change.kind === 'connect');
+    if (change.kind === 'empty') {
+      if (outdatesFirst(resource, outcome)) return StateCode.ConcurrentStateChange;
+      if (cannotBeOutdated(resource, outcome)) return StateCode.LowerThanOutdated;
+    }
+    // A connect announces our role, and does not change it.
+    const newRole = joining ? undefined : changedField(this.word, 'role');
+    const promoting = newRole === Role.Primary;
+    const staysPrimary = resource.isPrimary && newRole === undefined;
     if (promoting || staysPrimary) addOwnPrimary(resource, outcome, this.reachImmediately());
     const text = `State change ${this.tid}: primary_nodes=${hex(outcome.primaryNodes)}, weak_nodes=${hex(outcome.weakNodes)}`;
     logLine(resource, 'info', text);
-    if (change.kind === 'disconnect' && change.target !== undefined) {
+    if (leaving) {
       if ((outcome.reachable & outcome.targetReachable) === NO_NODES) {
-        logLine(change.target, 'info', 'Cluster is now split');
+        logLine(leaving, 'info', 'Cluster is now split');
       } else {
         outcome.reachable |= outcome.targetReachable;
         outcome.targetReachable = outcome.reachable;
       }
     }
     const code =
-      promoting || change.kind === 'connect'
-        ? checkPrimaries(resource, change, outcome)
-        : StateCode.ClusterWideSuccess;
+      promoting || joining ? checkPrimaries(resource, change, outcome) : StateCode.ClusterWideSuccess;
     const refusal = code < StateCode.Success ? undefined : change.whyNoQuorum?.(outcome);
     if (refusal === undefined) return code;
     this.infoTexts.push(refusal);
     return StateCode.NoQuorum;
   }
   private reachImmediately(): NodeMask {
-    const { kind, target } = this.change;
-    return (
-      directlyConnected(this.resource) |
-      (kind === 'connect' && target ? nodeBit(target.peerNodeId) : NO_NODES)
-    );
+    return directlyConnected(this.resource) | (this.joining ? nodeBit(this.joining.peerNodeId) : NO_NODES);
   }
 
   private commitCluster(): void {
@@ -325,14 +326,17 @@ class Coordinator implements LocalTransaction {
     if (last) this.sendVerdict('P_TWOPC_COMMIT');
     const options = { ...this.change.options, prepared: true, reachable: this.outcome.reachable };
     const code = changeState(this.resource, options, () => this.change.edit('commit', this.outcome));
-    if (code < StateCode.Success && last) {
+    if (code >= StateCode.Success) {
+      if (!last) this.sendVerdict('P_TWOPC_COMMIT');
+      return this.finish(StateCode.ClusterWideSuccess);
+    }
+    if (last) {
       logLine(this.resource, 'error', `FATAL: Local commit of already committed ${this.tid} failed! `);
       // The peers assume that the change was made, so they are sent our real state.
-      for (const peer of this.resource.connections.filter(isConnected))
-        for (const one of peer.peerDevices) sendState(one);
-    }
-    if (!last) this.sendVerdict(code < StateCode.Success ? 'P_TWOPC_ABORT' : 'P_TWOPC_COMMIT');
-    this.finish(code < StateCode.Success ? code : StateCode.ClusterWideSuccess);
+      const peers = this.resource.connections.filter(isConnected);
+      for (const one of peers.flatMap(({ peerDevices }) => peerDevices)) sendState(one);
+    } else this.sendVerdict('P_TWOPC_ABORT');
+    this.finish(code);
   }
   private sendVerdict(type: 'P_TWOPC_COMMIT' | 'P_TWOPC_ABORT'): void {
     const { outcome } = this;
@@ -341,7 +345,7 @@ class Coordinator implements LocalTransaction {
     const flags = isIncapable ? request.flags | TWOPC_FLAG.PRI_INCAPABLE : request.flags;
     for (const [peer, vote] of this.votes) {
       if (vote === 'pending' && !peer.link.up) continue;
-      const reached = this.isLeaving(peer) ? outcome.targetReachable : outcome.reachable;
+      const reached = peer === this.leaving ? outcome.targetReachable : outcome.reachable;
       peer.link.sendData({
         type,
         ...request,
@@ -350,7 +354,7 @@ class Coordinator implements LocalTransaction {
         reachableNodes: type === 'P_TWOPC_ABORT' ? NO_NODES : reached,
       });
     }
-    if (type === 'P_TWOPC_ABORT' && this.change.kind === 'connect') endSession(this.change.target);
+    if (type === 'P_TWOPC_ABORT') endSession(this.joining);
   }
 
   /** `reachable` is given if no peer is reachable: this node is the only member from now on (engine.md 7.6). */

@@ -39,7 +39,7 @@ import { addOwnPrimary } from './check-primaries';
 import { beginHandshake, endSession } from './exchange';
 import { hangsTooLongFor, leaveIfDiskHangs } from './hanging-disk';
 import { noteLeftOut, noteVoteGiven } from './keep-votes';
-import { editRemoteChange } from './remote-edit';
+import { editRemoteChange, joiningPeer, remoteOptions } from './remote-edit';
 import { commitAgreedSize, prepareResize } from './remote-resize';
 import { isFarPromotion, validate } from './remote-vote';
 import { assumeOutdated, hasNoDiskToOutdate, restoreUpToDate, storesOutdated } from './store-outdated';
@@ -120,10 +120,9 @@ export function askToRetry(from: Connection, packet: Prepare): void {
 function onDuplicate(running: RemoteTransaction, from: Connection): void {
   logLine(from, 'info', `Duplicate prepare for remote state change ${running.packet.tid}`);
   if (!running.parents.includes(from)) running.parents.push(from);
-  const isTarget = running.isConnect && running.affected !== undefined;
-  const answer = running.answered ?? (isTarget ? undefined : REPLY_OF[running.own]);
-  if (answer !== undefined) reply(from, running.packet, answer, running.outcome);
-  if (running.answered !== undefined) return;
+  if (running.answered !== undefined) return reply(from, running.packet, running.answered, running.outcome);
+  const own = REPLY_OF[running.own];
+  if (own !== undefined && !joiningPeer(running)) reply(from, running.packet, own, running.outcome);
   running.votes.set(from, 'yes');
   answerIfReady(running);
 }
@@ -189,14 +188,15 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   if (conn === ConnectionState.Connected) reachable |= nodeBit(packet.initiatorNodeId);
   if (conn === ConnectionState.Disconnecting) {
     reachable &= ~nodeBit(packet.initiatorNodeId);
-    if (affected && packet.targetNodeId === resource.nodeId) affected.link.noteDisconnect('agreed');
+    if (packet.targetNodeId === resource.nodeId) affected?.link.noteDisconnect('agreed');
   }
   remote.outcome.reachable = reachable;
   if (resource.isPrimary) addOwnPrimary(resource, remote.outcome, reachable);
   if (resize !== undefined) return prepareResize(remote, from, () => voteAndForward(remote, from));
   const text = describeChange(packet.initiatorNodeId, packet.targetNodeId, packet);
   logLine(resource, 'info', `Preparing remote state change ${packet.tid}: ${text}`);
-  if (remote.isConnect && affected !== undefined) beginHandshake(affected);
+  const peer = joiningPeer(remote);
+  if (peer) beginHandshake(peer);
   // A disk that connects to another node is a voter before we agree: the verdict may never reach us.
   const joining = resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour));
   countAsVoters(resource, joining);
@@ -282,14 +282,15 @@ export function answerIfReady(remote: RemoteTransaction): void {
   if (remote.answered !== undefined || !remote.ready) return;
   const { resource, packet, affected, votes } = remote;
   const again = (): void => void (resource.twopc.remote === remote && answerIfReady(remote));
-  const leaves = remote.verdict === 'P_TWOPC_YES' && affected !== undefined;
-  if (leaves && storesOutdated(resource, packet, 'peerDisk', again)) return;
-  if (leaves && hasNoDiskToOutdate(resource, packet)) refuseToOutdate(remote);
+  if (remote.verdict === 'P_TWOPC_YES' && affected !== undefined) {
+    if (storesOutdated(resource, packet, 'peerDisk', again)) return;
+    if (hasNoDiskToOutdate(resource, packet)) refuseToOutdate(remote);
+  }
   remote.answered = remote.verdict;
   if (remote.answered === 'P_TWOPC_YES') noteVoteGiven(resource, affected);
   for (const parent of remote.parents)
     if ((votes.get(parent) ?? 'yes') === 'yes') reply(parent, packet, remote.answered, remote.outcome);
-  if (remote.answered === 'P_TWOPC_RETRY' && remote.own === 'retry' && votes.size === 0) dropRemote(remote);
+  if (remote.own === 'retry' && votes.size === 0) dropRemote(remote);
 }
 
 /** Also drops the connection: the kernel module and earlier releases would retry forever, and the disconnect then needs no vote. */
@@ -307,31 +308,27 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   const { resource } = remote;
   if (remote.resize !== undefined) {
     forward(packet, from);
-    commitAgreedSize(remote, packet, from);
+    commitAgreedSize(remote.resize, packet, from);
     return endRemote(remote);
   }
   const text = `Committing remote state change ${packet.tid} (primary_nodes=${hex(packet.primaryNodes)})`;
   logLine(from, 'info', text);
-  const reachable = commitReachableNodes(packet);
-  const reached = resource.connections.filter(({ peerNodeId }) => hasNode(reachable ?? NO_NODES, peerNodeId));
-  noteLeftOut(resource, reached, reachable ?? NO_NODES);
+  const reachable = commitReachableNodes(packet) ?? undefined;
+  const reached = reachable ?? NO_NODES;
+  const neighbours = resource.connections.filter(({ peerNodeId }) => hasNode(reached, peerNodeId));
+  noteLeftOut(resource, neighbours, reached);
   const agreed = { ...packet, areIncapable: (packet.flags & TWOPC_FLAG.PRI_INCAPABLE) !== 0 };
-  const options = {
-    tag: remote.affected ? 'remote' : 'far-away',
-    prepared: true,
-    twopc: true,
-    ignOutdFail: remote.affected !== undefined,
-    reachable: reachable ?? undefined,
-  };
+  const options = { ...remoteOptions(remote), prepared: true, twopc: true, reachable };
   const code = changeState(resource, options, () => editRemoteChange(remote, agreed));
   const failed = code < StateCode.Success;
   if (failed) logLine(resource, 'error', `FATAL: Local commit of prepared ${packet.tid} failed! `);
   forward(packet, from);
   endRemote(remote);
-  if (!remote.isConnect || remote.affected === undefined) return;
+  const peer = joiningPeer(remote);
+  if (peer === undefined) return;
   // The peer has committed and is Connected. The kernel module leaves it at that, but only a new handshake makes both agree.
-  if (failed) reconnect(remote.affected);
-  else resource.host.actions.handshakeCommitted(remote.affected);
+  if (failed) reconnect(peer);
+  else resource.host.actions.handshakeCommitted(peer);
 }
 
 function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
@@ -341,7 +338,7 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
   if (from.peerNodeId !== packet.initiatorNodeId) noteMissedVerdict(remote);
   endRemote(remote);
   remote.affected?.link.noteDisconnect('called-off');
-  if (remote.isConnect) endSession(remote.affected);
+  endSession(joiningPeer(remote));
 }
 function noteMissedVerdict(remote: RemoteTransaction): void {
   if (remote.answered === 'P_TWOPC_YES' && isFarPromotion(remote)) remote.resource.twopc.missedPromotions++;
@@ -360,7 +357,7 @@ function dropRemote(remote: RemoteTransaction): void {
   if (remote.answered === 'P_TWOPC_YES') assumeCommitted(remote);
   noteMissedVerdict(remote);
   endRemote(remote);
-  if (remote.isConnect) endSession(remote.affected);
+  endSession(joiningPeer(remote));
 }
 
 /** We voted yes, so the other nodes may have committed the change without us. */
@@ -371,21 +368,19 @@ function assumeCommitted(remote: RemoteTransaction): void {
     if (peer.now.repl >= ReplicationState.Established) sendSizes(peer, 0);
   if (affected) assumeOutdated(resource, packet);
   // A connect makes the initiator's Outdated disk UpToDate beside an equal one.
-  if (affected && remote.isConnect)
-    countAsVoters(resource, affected.peerDevices.filter(mayBeRaisedByConnect));
+  const initiator = joiningPeer(remote);
+  if (initiator) countAsVoters(resource, initiator.peerDevices.filter(mayBeRaisedByConnect));
 }
 
 /** A connection is being cleaned up: which transactions can no longer be carried out? (engine.md 6.1 step 4, 7.4) */
 export function twopcConnectionLost(connection: Connection): void {
   const { resource } = connection;
-  const { twopc } = resource;
-  twopc.local?.onConnectionLost(connection);
-  const remote = twopc.remote;
+  resource.twopc.local?.onConnectionLost(connection);
+  const { remote } = resource.twopc;
   if (remote === undefined) return;
   const parentIndex = remote.parents.indexOf(connection);
   if (parentIndex >= 0) remote.parents.splice(parentIndex, 1);
-  const concerned = remote.isConnect && remote.affected === connection;
-  if (remote.parents.length === 0 || concerned) {
+  if (remote.parents.length === 0 || joiningPeer(remote) === connection) {
     logLine(resource, 'info', `Aborting remote state change ${remote.packet.tid} commit not possible`);
     dropRemote(remote);
   } else if (remote.votes.get(connection) === 'pending') {

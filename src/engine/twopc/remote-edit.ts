@@ -1,10 +1,10 @@
 /** What the changes of a two-phase commit do to the state of a node (engine.md 5.4, 6.4, 7.3). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { currentUuidOf, hasReconcileHold, isDetached } from '../facts/data-trust';
+import { hasReconcileHold } from '../facts/data-trust';
 import { disksOutdatedBy } from '../facts/left-in-order';
-import { atMostOutdated, isStartingSync } from '../facts/derived';
-import { hasOwnData } from '../facts/node-data';
+import { atMostOutdated } from '../facts/derived';
+import { type ChangeOptions } from '../model/change-options';
 import {
   asDiskState,
   asReplicationState,
@@ -12,7 +12,6 @@ import {
   changedField,
   type ChangeWord,
 } from '../model/change-words';
-import { sameUuid } from '../model/lineage';
 import { type Connection, type PeerDevice, type PeerDeviceState, type Resource } from '../model/objects';
 import { type StagedPeerState, stagedState } from '../model/session';
 import { type ChangePhase, type ClusterOutcome, type RemoteTransaction } from '../model/twopc-state';
@@ -22,6 +21,15 @@ import { raiseDisk } from '../state/raise-disk';
 
 /** The Primaries that a COMMIT names, and whether none of them has accessible data. */
 type Agreed = { readonly primaryNodes: NodeMask; readonly areIncapable: boolean };
+
+/** The initiator, if it connects to this node. */
+export const joiningPeer = ({ isConnect, affected }: RemoteTransaction): Connection | undefined =>
+  isConnect ? affected : undefined;
+
+export const remoteOptions = ({ affected }: RemoteTransaction): ChangeOptions => ({
+  tag: affected ? 'remote' : 'far-away',
+  ignOutdFail: affected !== undefined,
+});
 
 /** `agreed` is given for the commit, and missing for the prepare. */
 export function editRemoteChange(remote: RemoteTransaction, agreed?: Agreed): void {
@@ -81,26 +89,26 @@ export function becomeUpToDate(resource: Resource): void {
 export function foreseenTarget({ resource, packet }: RemoteTransaction): PeerDevice | undefined {
   const conn = changedField(packet, 'conn');
   const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT } = ReplicationState;
-  const isTarget = conn === WFBitMapT || conn === StartingSyncT;
-  if (!isTarget && conn !== WFBitMapS && conn !== StartingSyncS) return undefined;
-  const target = isTarget ? packet.initiatorNodeId : packet.targetNodeId;
-  return resource.volume(packet.volume)?.peerDeviceOf(target);
-}
-/** A diskless Primary that can suspend I/O accepts a resync by bitmap: its peers try to resync their bits only once, after they connect. */
-export function waitsForResyncOfPeers(edit: RemoteTransaction): boolean {
-  const target = foreseenTarget(edit);
-  if (target === undefined || isStartingSync(changedField(edit.packet, 'conn') ?? 0)) return false;
-  return isDetached(target.device.now.disk) && edit.resource.options.onNoQuorum === 'suspend-io';
+  const device = resource.volume(packet.volume);
+  if (conn === WFBitMapT || conn === StartingSyncT) return device?.peerDeviceOf(packet.initiatorNodeId);
+  return conn === WFBitMapS || conn === StartingSyncS ? device?.peerDeviceOf(packet.targetNodeId) : undefined;
 }
 
 function editFarAway(edit: RemoteTransaction, agreed: Agreed | undefined): void {
-  // The Primary refuses a resync that would cost it quorum, or its last data.
-  const target = !agreed && edit.resource.isPrimary && foreseenTarget(edit);
-  if (target) target.next.pdsk = atMostOutdated(target.next.pdsk);
-  const connection = edit.resource.connectionTo(edit.packet.initiatorNodeId);
-  if (!agreed || connection?.now.cstate !== ConnectionState.Connected) return;
-  const role = changedField(edit.word, 'peer');
-  if (role !== undefined) connection.next.peerRole = asRole(role);
+  const { resource, packet, word } = edit;
+  if (agreed) {
+    const initiator = resource.connectionTo(packet.initiatorNodeId);
+    if (initiator?.now.cstate === ConnectionState.Connected) editPeerRole(initiator, word);
+  } else if (resource.isPrimary) {
+    // The Primary refuses a resync that would cost it quorum, or its last data.
+    const target = foreseenTarget(edit);
+    if (target) target.next.pdsk = atMostOutdated(target.next.pdsk);
+  }
+}
+
+function editPeerRole({ next }: Connection, word: ChangeWord): void {
+  const role = changedField(word, 'peer');
+  if (role !== undefined) next.peerRole = asRole(role);
 }
 
 /** A leaving node requests Outdated for all volumes; a disk in a worse state, or none, stays as it is. */
@@ -118,8 +126,7 @@ export function editDisks({ device, next }: PeerDevice, word: ChangeWord): void 
 /** A change of our direct neighbour: role, disk, connection, replication. */
 function editNeighbour(edit: RemoteTransaction, connection: Connection): void {
   const { word, packet } = edit;
-  const role = changedField(word, 'peer');
-  if (role !== undefined) connection.next.peerRole = asRole(role);
+  editPeerRole(connection, word);
   const conn = changedField(word, 'conn');
   if (conn === ConnectionState.TearDown) connection.next.cstate = ConnectionState.TearDown;
   for (const peerDevice of connection.peerDevices) {
@@ -129,30 +136,4 @@ function editNeighbour(edit: RemoteTransaction, connection: Connection): void {
       for (const behind of disksOutdatedBy(peerDevice)) behind.next.pdsk = DiskState.Outdated;
     if (conn !== undefined && packet.volume !== NO_VOLUME) peerDevice.next.repl = asReplicationState(conn);
   }
-}
-
-/**
- * The initiator offers a resync, but does not know that we have taken another UUID since its last comparison. Its data are older, or a
- * pending comparison will decide.
- */
-export function isOfferOfOtherData({ packet, word }: RemoteTransaction, initiator: Connection): boolean {
-  if (changedField(word, 'conn') !== ReplicationState.WFBitMapT) return false;
-  const source = initiator.peerDevice(packet.volume);
-  if (source?.now.repl !== ReplicationState.Established || source.uuids === undefined) return false;
-  return hasOwnData(source.device) && !sameUuid(currentUuidOf(source.device), source.peerUuid);
-}
-
-/** A Primary writes to our disk and may have lost the initiator, whose resync would overwrite those writes with old data. */
-export function isOfferOfOldData(
-  { packet, word, resource }: RemoteTransaction,
-  initiator: Connection,
-): boolean {
-  const conn = changedField(word, 'conn');
-  if (conn !== ReplicationState.WFBitMapT && conn !== ReplicationState.StartingSyncT) return false;
-  const source = initiator.peerDevice(packet.volume);
-  const hasOtherPrimary = resource.connections.some(
-    (other) => other !== initiator && other.now.peerRole === Role.Primary,
-  );
-  const isOlder = source?.device.now.disk === DiskState.UpToDate && source.now.pdsk !== DiskState.UpToDate;
-  return hasOtherPrimary && isOlder;
 }

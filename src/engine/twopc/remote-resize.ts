@@ -2,7 +2,7 @@
 import { commitResize } from '../../wire/twopc';
 import { logLine } from '../model/object-log';
 import { type Connection, ownNode } from '../model/objects';
-import { type RemoteTransaction, type Verdict } from '../model/twopc-state';
+import { type PrepareResize, type RemoteTransaction, type Verdict } from '../model/twopc-state';
 import { NO_NODES, nodeBit } from '../node-mask';
 import { applyAgreedSize, isDiskfulPrimary, maximumSize } from '../size/cluster-resize';
 import { followDeviceDisks } from '../size/look-at-disks';
@@ -19,22 +19,18 @@ export function prepareResize(remote: RemoteTransaction, from: Connection, vote:
     const maximum = device === undefined ? 0 : maximumSize(device);
     outcome.weakNodes = BigInt(maximum);
     outcome.primaryNodes = device && isDiskfulPrimary(device) ? ownNode(resource) : NO_NODES;
-    logLine(
-      from,
-      'info',
-      `Preparing remote state change ${packet.tid} (local_max_size = ${maximum / 2} KiB)`,
-    );
+    const text = `Preparing remote state change ${packet.tid} (local_max_size = ${maximum / 2} KiB)`;
+    logLine(from, 'info', text);
     vote();
   };
   const device = resource.volume(packet.volume);
   if (device?.backing === undefined) prepare();
   else followDeviceDisks(device, prepare);
 }
-export function commitAgreedSize(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
-  const { resource, resize } = remote;
-  const device = resource.volume(packet.volume);
+export function commitAgreedSize(resize: PrepareResize, packet: Verdict, from: Connection): void {
+  const device = from.resource.volume(packet.volume);
   const agreed = commitResize(packet);
-  if (device === undefined || agreed === null || resize === undefined) return;
+  if (device === undefined || agreed === null) return;
   const maximum = maximumSize(device);
   if (agreed.exposedSize > maximum) {
     const text = `Refusing a size of ${agreed.exposedSize} sectors: ${maximum} are the most possible here`;

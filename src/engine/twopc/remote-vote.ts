@@ -1,25 +1,22 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { currentUuidOf, isDetached, isTakenForUpToDate } from '../facts/data-trust';
+import { isStartingSync } from '../facts/derived';
 import { isAboutToLeaveBehind, needsUuidBeforePeerLeaves } from '../facts/left-in-order';
+import { hasOwnData } from '../facts/node-data';
 import { openersInShort } from '../facts/opener-texts';
 import { hasCopiesWithout } from '../facts/quorum-view';
 import { changedField } from '../model/change-words';
+import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
-import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { agreesToResize } from '../size/cluster-resize';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
-import {
-  editRemoteChange,
-  foreseenTarget,
-  isOfferOfOldData,
-  isOfferOfOtherData,
-  waitsForResyncOfPeers,
-} from './remote-edit';
-import { isTakenForUpToDate } from '../facts/data-trust';
+import { editRemoteChange, foreseenTarget, joiningPeer, remoteOptions } from './remote-edit';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */
 export function validate(remote: RemoteTransaction): Vote {
@@ -32,33 +29,64 @@ export function validate(remote: RemoteTransaction): Vote {
   if (affected && (isOfferOfOtherData(remote, affected) || isOfferOfOldData(remote, affected))) return 'no';
   if (isOfferBeforeOurEnd(remote) || countsOnFormerState(remote)) return 'retry';
   if (takesCopiesFromPrimary(remote)) return vote(remote, StateCode.NoQuorum);
-  const options = {
-    tag: affected ? 'remote' : 'far-away',
-    prepare: true,
-    ignOutdFail: affected !== undefined,
-  };
+  const options = { ...remoteOptions(remote), prepare: true };
   const code = changeState(resource, options, () => editRemoteChange(remote));
   if (code >= StateCode.Success && createsUuidFirst(remote, needsUuidBeforePeerLeaves)) return 'retry';
-  if (code === StateCode.NoQuorum && createsUuidFirst(remote, isAboutToLeaveBehind)) return 'retry';
-  if (code === StateCode.NoQuorum && affected === undefined && waitsForResyncOfPeers(remote)) return 'yes';
-  if (!remote.isConnect || affected === undefined) return vote(remote, code);
-  if (code === StateCode.PrimaryReader) noteRefusal(affected, { kind: 'held-open' });
+  if (code === StateCode.NoQuorum) {
+    if (createsUuidFirst(remote, isAboutToLeaveBehind)) return 'retry';
+    if (affected === undefined && waitsForResyncOfPeers(remote)) return 'yes';
+  }
+  const joining = joiningPeer(remote);
+  if (joining === undefined) return vote(remote, code);
+  if (code === StateCode.PrimaryReader) noteRefusal(joining, { kind: 'held-open' });
   // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
-  const [first] = affected.peerDevices;
+  const [first] = joining.peerDevices;
   const isSuspended = resource.now.suspQuorum && resource.isPrimary;
   if (code === StateCode.TwoPrimaries && isSuspended && first !== undefined) yieldToNewerData(first);
   return vote(remote, code);
 }
 
+/** The initiator, if it disconnects from this node. */
+const leavingPeer = ({ affected, word }: RemoteTransaction): Connection | undefined =>
+  changedField(word, 'conn') === ConnectionState.TearDown ? affected : undefined;
+
 /** A Primary that has not written yet can let a peer leave once that peer has a newer UUID than the disks that left earlier. */
-function createsUuidFirst(
-  { resource, affected, word }: RemoteTransaction,
-  isDue: (device: Device) => boolean,
-): boolean {
-  if (affected === undefined || changedField(word, 'conn') !== ConnectionState.TearDown) return false;
+function createsUuidFirst(remote: RemoteTransaction, isDue: (device: Device) => boolean): boolean {
+  const { resource } = remote;
+  if (!leavingPeer(remote)) return false;
   const devices = resource.devices.filter(isDue);
   for (const device of devices) resource.host.actions.createNeededUuid(device);
   return devices.length > 0;
+}
+
+/** A diskless Primary that can suspend I/O accepts a resync by bitmap: its peers try to resync their bits only once, after they connect. */
+function waitsForResyncOfPeers(edit: RemoteTransaction): boolean {
+  const target = foreseenTarget(edit);
+  if (target === undefined || isStartingSync(changedField(edit.packet, 'conn') ?? 0)) return false;
+  return isDetached(target.device.now.disk) && edit.resource.options.onNoQuorum === 'suspend-io';
+}
+
+/**
+ * The initiator offers a resync, but does not know that we have taken another UUID since its last comparison. Its data are older, or a
+ * pending comparison will decide.
+ */
+function isOfferOfOtherData({ packet, word }: RemoteTransaction, initiator: Connection): boolean {
+  if (changedField(word, 'conn') !== ReplicationState.WFBitMapT) return false;
+  const source = initiator.peerDevice(packet.volume);
+  if (source?.now.repl !== ReplicationState.Established || source.uuids === undefined) return false;
+  return hasOwnData(source.device) && !sameUuid(currentUuidOf(source.device), source.peerUuid);
+}
+
+/** A Primary writes to our disk and may have lost the initiator, whose resync would overwrite those writes with old data. */
+function isOfferOfOldData({ packet, word, resource }: RemoteTransaction, initiator: Connection): boolean {
+  const conn = changedField(word, 'conn');
+  if (conn !== ReplicationState.WFBitMapT && conn !== ReplicationState.StartingSyncT) return false;
+  const source = initiator.peerDevice(packet.volume);
+  const hasOtherPrimary = resource.connections.some(
+    (other) => other !== initiator && other.now.peerRole === Role.Primary,
+  );
+  const isOlder = source?.device.now.disk === DiskState.UpToDate && source.now.pdsk !== DiskState.UpToDate;
+  return hasOtherPrimary && isOlder;
 }
 
 /** The initiator has finished a resync while our before-resync handler still runs. Its new request would be mistaken for that resync. */
@@ -119,12 +147,12 @@ function vote(remote: RemoteTransaction, code: number): Vote {
 function takesCopiesFromPrimary(edit: RemoteTransaction): boolean {
   const { resource, affected, word, packet } = edit;
   if (!resource.isPrimary || !resource.requiresCopies || waitsForResyncOfPeers(edit)) return false;
-  const leaves = affected !== undefined && changedField(word, 'conn') === ConnectionState.TearDown;
+  const leaving = leavingPeer(edit);
   const isNeeded = (copy: PeerDevice | undefined): boolean =>
     copy?.now.pdsk === DiskState.UpToDate &&
     copy.device.now.haveQuorum &&
-    !hasCopiesWithout(copy, leaves ? 'node' : 'disk');
-  if (leaves) return affected.peerDevices.some(isNeeded);
+    !hasCopiesWithout(copy, leaving ? 'node' : 'disk');
+  if (leaving) return leaving.peerDevices.some(isNeeded);
   if (affected === undefined) return isNeeded(foreseenTarget(edit));
   return (
     changedField(word, 'peerDisk') === DiskState.Detaching && isNeeded(affected.peerDevice(packet.volume))
