@@ -43,14 +43,14 @@ const mutations = [
   {
     name: 'barrier-without-flush',
     file: 'data/writes/receive-epochs.ts',
-    find: 'if (epoch.size > 0 && flushesEpochs(resource)) {',
-    replace: 'if (epoch.size > 1e9 && flushesEpochs(resource)) {',
+    find: 'if (epoch.size > 0 && flushesEpochs(resource))',
+    replace: 'if (epoch.size > 1e9 && flushesEpochs(resource))',
   },
   {
     name: 'flush-without-the-peers',
     file: 'data/writes/app-flush.ts',
-    find: '?.dagtag ?? Infinity) <= this.askedAt;',
-    replace: '?.dagtag ?? Infinity) <= -this.askedAt;',
+    find: 'hasUnflushedUpTo(connection, this.askedAt)',
+    replace: 'hasUnflushedUpTo(connection, -this.askedAt)',
   },
   {
     name: 'no-new-generation-for-a-lost-peer',

@@ -27,6 +27,8 @@ import { awaitsLossOfDisk } from '../facts/unflushed-writes';
 const RETRY_MILLISECONDS = 100;
 const MAX_OPENERS_REMEMBERED = 100;
 
+const describeCode = (code: number): string => `${stateCodeText(code) ?? '?'} (${code})`;
+
 /** A peer is Primary without allow-two-primaries, which excludes other users of the device. */
 const hasPrimaryPeer = ({ connections }: Resource): boolean =>
   connections.some(({ now, options }) => now.peerRole === Role.Primary && !options.allowTwoPrimaries);
@@ -122,14 +124,13 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   private count(file: OpenFile, write: boolean, already: boolean): () => void {
     const { device } = this;
     const { openFiles } = device.io;
-    if (!already) device.openCount++;
     if ((write || openFiles.length < MAX_OPENERS_REMEMBERED) && !openFiles.includes(file))
       openFiles.push(file);
     if (write) {
       file.writable = true;
       device.writable = true;
     }
-    if (device.openCount === 1 && !already) device.resource.host.notices.deviceChanged(device);
+    if (!already && ++device.openCount === 1) device.resource.host.notices.deviceChanged(device);
     return () => {
       if (write) {
         file.writable = false;
@@ -146,12 +147,11 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     const { device } = this;
     const { resource } = device;
     const finish = (error: ErrnoCode): void => resource.soon(() => done(error));
-    const primary = resource.isPrimary;
-    if (!primary && !resource.options.autoPromote) return finish(write ? Errno.EROFS : Errno.EMEDIUMTYPE);
-    if (write) return primary ? finish(0) : autoPromote(resource, file.identity, nonBlocking, done);
+    const { isPrimary, options } = resource;
+    if (!isPrimary && !options.autoPromote) return finish(write ? Errno.EROFS : Errno.EMEDIUMTYPE);
+    if (write) return isPrimary ? finish(0) : autoPromote(resource, file.identity, nonBlocking, done);
     const condition = readOnlyCondition(device);
-    const mayWait = resource.options.autoPromote && !nonBlocking;
-    if (!mayWait || !isTemporary(condition)) return finish(condition);
+    if (nonBlocking || !options.autoPromote || !isTemporary(condition)) return finish(condition);
     const giveAnswer = (): void => {
       const last = readOnlyCondition(device);
       done(last === Errno.EAGAIN ? Errno.EMEDIUMTYPE : last);
@@ -217,8 +217,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
     if (resource.devices.some(isOpenForWriting)) return;
     const tag = `${identity.command}:${identity.pid} auto-demote`;
     setRole(resource, Role.Secondary, { force: false, tag }, (code) => {
-      if (!isSuccess(code))
-        logLine(resource, 'warning', `Auto-demote failed: ${stateCodeText(code) ?? '?'} (${code})`);
+      if (!isSuccess(code)) logLine(resource, 'warning', `Auto-demote failed: ${describeCode(code)}`);
     });
   }
 }
@@ -252,7 +251,7 @@ function autoPromote(resource: Resource, { command, pid }: OpenerIdentity, once:
   const hasData = (): boolean => resource.devices.every(hasUpToDateDisk);
   const end = (code: number): void => {
     if (resource.isPrimary) return done(0);
-    logLine(resource, 'info', `Auto-promote failed: ${stateCodeText(code) ?? '?'} (${code})`);
+    logLine(resource, 'info', `Auto-promote failed: ${describeCode(code)}`);
     done(Errno.EROFS);
   };
   const attempt = (): void => {

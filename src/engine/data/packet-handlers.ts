@@ -29,6 +29,7 @@ import { peersInSync } from '../out-of-sync/peers-in-sync';
 import { setBitsByPeer } from '../out-of-sync/set-bits';
 import { ackFlagsOf, integrityDigest } from '../send/packet-sender';
 import { type BlockFields, sendAck, SYNCER_ID } from './block-packets';
+import { setOutOfSync } from './peers';
 import { readAnswered } from './reads/ask-peer';
 import { type ReadPurpose, serveNextData, serveRead } from './reads/peer-read';
 import { readRefused } from './reads/read-request';
@@ -202,16 +203,11 @@ const verdictOf = (result: number, different: number, same: number): VerifyResul
 function writeAck(peerDevice: PeerDevice, packet: BlockFields, verdict: PeerVerdict): HandlerResult {
   const { sector, size, idHigh, idLow } = packet;
   const request = peerDevice.resource.io.writes.find(idHigh, idLow);
-  if (request?.device === peerDevice.device && request.sector === sector) {
+  if (request?.device === peerDevice.device && request.sector === sector)
     peerAnswered(peerDevice, request, verdict);
-    return 'ok';
-  }
-  if (verdict === 'failed') {
-    const { device, bitmapSlot } = peerDevice;
-    if (bitmapSlot >= 0) device.backing?.bitmap.setRange(bitmapSlot, sector, size / 512);
-    return 'ok';
-  }
-  return unknownRequest(peerDevice, `failed to find request 0x${idLow.toString(16)}, sector ${sector}s`);
+  else if (verdict === 'failed') setOutOfSync(peerDevice, { sector, sectors: size / 512 });
+  else return unknownRequest(peerDevice, `failed to find request 0x${idLow.toString(16)}, sector ${sector}s`);
+  return 'ok';
 }
 const ack = new BlockHead();
 /** Hot packets: decoded by hand. */

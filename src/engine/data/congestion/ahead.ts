@@ -7,6 +7,7 @@ import { noteReplicationStopped, renewDecision } from '../../out-of-sync/peer-da
 import { announceAllBits } from '../../out-of-sync/set-bits';
 import { noteReportedReplication } from '../../state/peer-reports';
 import { afterDeferred, changeState } from '../../state/transaction';
+import { hasUnflushedUpTo } from '../peers';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
 import { holdRequests } from '../writes/drain-writes';
@@ -57,7 +58,7 @@ function watchAhead(connection: Connection, volumes: readonly PeerDevice[]): voi
     const writeRate = (resource.dagtag - last.dagtag) / Math.max(1, time - last.time);
     last = { time, dagtag: resource.dagtag };
     resource.after(LOOK_INTERVAL, onTimer);
-    if ((io.sentWrites.first()?.dagtag ?? Infinity) <= start.dagtag) return;
+    if (hasUnflushedUpTo(connection, start.dagtag)) return;
     const linkRate = backlog / Math.max(1, io.confirmedAt - start.time);
     if (isTimeToCatchUp(connection, time - start.time, writeRate, linkRate))
       for (const peerDevice of waiting) if (isReady(peerDevice)) catchUp(peerDevice, writeRate === 0);

@@ -17,10 +17,9 @@ function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
 
 /** `data`: the policy pass_on keeps the disk. Errors of meta-data, flushes and FUA writes, which may hold a flush, always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
-  const policy = device.diskOptions?.onIoError ?? 'detach';
   if (device.now.disk <= DiskState.Failed) return;
   noteDiskRefusal(device, causeOf(device, place));
-  if (policy === 'pass_on' && kind === 'data') {
+  if (device.diskOptions?.onIoError === 'pass_on' && kind === 'data') {
     logLine(device, 'error', `Local IO failed in ${place}.`);
     if (device.now.disk > DiskState.Inconsistent) changeLater(device, DiskState.Inconsistent);
     return;
@@ -29,16 +28,21 @@ export function handleDiskError(device: Device, place: string, kind: 'data' | 'm
   logLine(device, 'error', `Local IO failed in ${place}. Detaching...`);
 }
 
+export function handleWriteError(device: Device, place: string, { fua }: { readonly fua: boolean }): void {
+  handleDiskError(device, place, fua ? 'meta-data' : 'data');
+}
+
 /** The disk cannot flush at all, which says nothing about its data. */
 export const flushUnsupported = (error: ErrnoCode): boolean =>
   error === Errno.EOPNOTSUPP || error === Errno.EINVAL;
+export const flushFailed = (error: ErrnoCode): boolean => error !== 0 && !flushUnsupported(error);
 
 /**
  * A failed flush may have dropped the cache, and the next flush would not report that. So we detach whatever the policy, unlike the kernel
  * module, which continues (docs/differences.md).
  */
 export function handleFlushError(device: Device, error: ErrnoCode): void {
-  if (error !== 0 && !flushUnsupported(error)) handleDiskError(device, 'one_flush_endio', 'meta-data');
+  if (flushFailed(error)) handleDiskError(device, 'one_flush_endio', 'meta-data');
 }
 
 export function flushData(device: Device, backing: BackingDevice, done: Done): void {
@@ -55,7 +59,8 @@ export function flushData(device: Device, backing: BackingDevice, done: Done): v
 const PATIENCE_OF_FORCE = 2000;
 const PATIENCE_OF_DOWN = 8000;
 
-const diskTimeoutOf = ({ diskOptions }: Device): number => (diskOptions?.diskTimeout ?? 0) * 100 || Infinity;
+const diskTimeoutOf = ({ diskOptions }: Device): number =>
+  diskOptions?.diskTimeout ? diskOptions.diskTimeout * 100 : Infinity;
 
 /** `down` waits for a disk that is only slow, however long its queue is. */
 export const patienceWithDisk = (device: Device): Patience => ({

@@ -17,7 +17,9 @@ export interface LocalWrite {
   readonly mayUnmap: boolean;
 }
 
-const trustsDiscards = ({ diskOptions }: Device): boolean => diskOptions?.discardZeroesIfAligned ?? true;
+/** Discards leave zeros: the disk promises that, or discard-zeroes-if-aligned does for whole granules. */
+const trustsDiscards = ({ diskOptions }: Device, disk: WatchedDisk): boolean =>
+  disk.discardZeroes || (diskOptions?.discardZeroesIfAligned ?? true);
 
 /** The caller holds a reference on `backing` until the waiter is called. */
 export function writeLocally(
@@ -42,8 +44,7 @@ function startWriting(device: Device, backing: BackingDevice, request: LocalWrit
   const length = request.sectors * 512;
   if (request.operation === 'write') disk.write(offset, request.data, request.fua, waiter);
   else if (request.operation === 'discard') discardLocally(device, backing, offset, length, waiter);
-  else
-    disk.zeroOut(offset, length, request.mayUnmap && (disk.discardZeroes || trustsDiscards(device)), waiter);
+  else disk.zeroOut(offset, length, request.mayUnmap && trustsDiscards(device, disk), waiter);
 }
 
 /**
@@ -58,9 +59,9 @@ export function discardLocally(
   waiter: DiskWaiter,
 ): void {
   const disk = backing.dataDisk;
-  if (disk.canDiscard && disk.discardZeroes) disk.discard(offset, length, waiter);
-  else if (disk.canDiscard && trustsDiscards(device)) discardAligned(disk, offset, offset + length, waiter);
-  else disk.zeroOut(offset, length, false, waiter);
+  if (!disk.canDiscard || !trustsDiscards(device, disk)) disk.zeroOut(offset, length, false, waiter);
+  else if (disk.discardZeroes) disk.discard(offset, length, waiter);
+  else discardAligned(disk, offset, offset + length, waiter);
 }
 
 /** From byte `offset` to byte `end`. */

@@ -22,7 +22,6 @@ function copyWanted({ wanted, refusedSince }: ReadRequest, peerDevice: PeerDevic
 export function askPeer(request: ReadRequest, peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
   const { io } = device.resource;
-
   request.peerDevice = peerDevice;
   request.submittedAt = device.resource.time;
   io.reads.add(request);

@@ -5,7 +5,7 @@
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { currentUuidOf } from '../../facts/data-trust';
-import { isConnected, isSyncSource, isVerify } from '../../facts/derived';
+import { isSyncSource, isVerify } from '../../facts/derived';
 import { differingBlocks } from '../../facts/verify-choice';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { sameUuid } from '../../model/lineage';
@@ -19,6 +19,8 @@ import { type ErrnoCode } from '../../ports';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleDiskError } from '../disk/disk-errors';
 import { writeLocally } from '../disk/local-write';
+import { isConnectedUpToDate } from '../peers';
+import { unackedWritesOf, writesOf } from '../writes/logged-writes';
 import { askPeer, knowsBadBlocks } from './ask-peer';
 
 /** `bytes` is undefined if the copy could not be read. */
@@ -28,12 +30,9 @@ export const upToDateBacking = ({ now, backing }: Device): BackingDevice | undef
   now.disk === DiskState.UpToDate ? backing : undefined;
 
 export const upToDatePeers = ({ peerDevices }: Device): PeerDevice[] =>
-  peerDevices.filter(
-    ({ now: { repl, pdsk }, connection }) =>
-      pdsk === DiskState.UpToDate &&
-      isConnected(connection) &&
-      (repl === ReplicationState.Established || isVerify(repl)),
-  );
+  peerDevices
+    .filter(isConnectedUpToDate)
+    .filter(({ now }) => now.repl === ReplicationState.Established || isVerify(now.repl));
 
 /** Our sync target has a valid copy of the range: it is in sync there, or the bits come only from its crash as Primary. */
 function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolean {
@@ -89,14 +88,15 @@ export function readPeerCopies(
   const ask = (role: Role, then: () => void): void => {
     const peers = peersOf(device, range).filter(({ connection }) => connection.now.peerRole === role);
     let left = peers.length;
-    // Not in the order of the answers: two reads that overlap have to prefer the same copy.
-    for (const peer of peers) copies.set(peer, undefined);
     if (left === 0) device.resource.soon(then);
-    for (const peer of peers)
+    for (const peer of peers) {
+      // Fixes the order of the copies before any reply: two reads that overlap have to prefer the same copy.
+      copies.set(peer, undefined);
       readPeerCopy(peer, range, new Uint8Array(range.sectors * 512), (bytes) => {
         copies.set(peer, bytes);
         if (--left === 0) then();
       });
+    }
   };
   ask(Role.Secondary, () => ask(Role.Primary, () => done(copies)));
 }
@@ -138,14 +138,10 @@ export class RangeWatch implements Interval {
     const { device, sector, sectors } = this;
     const { resource, io } = device;
     if (resource.twopc.remoteActive || io.suspendCount > 0 || io.isResending) return [this];
-    const found: SectorRange[] = [];
+    const writes: SectorRange[] = [...writesOf(device), ...unackedWritesOf(device)];
+    const found = writes.filter((write) => overlap(write, this));
     io.intervals.forEach(sector, sectors, WRITES, (write) => found.push(write));
-    for (let write = resource.io.logHead; write; write = write.next)
-      if (write.device === device && overlap(write, this)) found.push(write);
-    for (const connection of resource.connections)
-      for (const write of connection.io.unacked.all())
-        if (write.peerDevice.device === device && overlap(write, this)) found.push(write);
-    for (const peer of upToDatePeers(device)) if (hasBitsIn(peer, sector, sectors)) found.push(this);
+    if (upToDatePeers(device).some((peer) => hasBitsIn(peer, sector, sectors))) found.push(this);
     return found;
   }
 }

@@ -1,8 +1,8 @@
 /** Where a device has holes: what NBD's block status asks. */
-import { DiskState } from '../../../control/contract/states';
 import { type Extent } from '../../application-io';
 import { logicalBlockSize } from '../../facts/device-limits';
 import { type Device } from '../../model/objects';
+import { upToDateBacking } from './copies';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 import { awaitsFormerPrimary, copiesMayDiffer, readNeedsUuid } from './settle-read';
 
@@ -19,14 +19,11 @@ export function findExtents(
   began = device.resource.time,
 ): void {
   const { backing } = device;
-  const range = {
-    sector: Math.floor(offset / 512),
-    sectors: Math.ceil(end / 512) - Math.floor(offset / 512),
-  };
+  const sector = Math.floor(offset / 512);
+  const range = { sector, sectors: Math.ceil(end / 512) - sector };
   // A hole is a read of zeros, which must not change either.
   const isUsable = (): boolean =>
-    device.backing === backing &&
-    device.now.disk === DiskState.UpToDate &&
+    upToDateBacking(device) === backing &&
     device.now.haveQuorum &&
     !readNeedsUuid(device) &&
     !awaitsFormerPrimary(device, range) &&

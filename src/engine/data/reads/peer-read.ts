@@ -25,6 +25,7 @@ import { wakeConflicts } from '../conflicts';
 import { holeHint, knowsHoles } from '../resync/source-holes';
 import { verifyTargetOf } from '../verify/verify-run';
 import { knowsBadBlocks } from './ask-peer';
+import { upToDateBacking } from './copies';
 import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
 import { type DeviceChange } from '../../model/state-change';
 import { isTakenForUpToDate } from '../../facts/data-trust';
@@ -46,6 +47,10 @@ export interface RequestedBlock extends BlockRequest {
 }
 
 const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite;
+
+/** `life`: that of the connection when the request came. */
+const isStillConnected = (connection: Connection, life: number): boolean =>
+  life === connection.io.life && isConnected(connection);
 
 class ServedRead implements PeerRead, Interval, DiskWaiter {
   readonly intervalKind = IntervalKind.ResyncRead;
@@ -163,7 +168,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   private conclude(failed: boolean, outcome: ReadErrorOutcome = 'failed'): void {
     const { connection } = this.peerDevice;
-    if (this.life === connection.io.life && isConnected(connection)) {
+    if (isStillConnected(connection, this.life)) {
       if (failed) this.refuse(outcome);
       else this.reply();
     }
@@ -246,7 +251,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { connection, resource } = this.peerDevice;
     if (digest === undefined) return false;
     const own = resource.host.ports.digests.hash(connection.options.csumsAlg)?.digest(this.data);
-    return own !== undefined && own.length === digest.length && own.every((byte, i) => byte === digest[i]);
+    return own?.length === digest.length && own.every((byte, i) => byte === digest[i]);
   }
   private sendDigest(): void {
     const { peerDevice, block } = this;
@@ -267,17 +272,16 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
 /** COPY.NEXT_DATA. Without an UpToDate disk there is no hole. */
 export function serveNextData(peerDevice: PeerDevice, request: BlockRequest): void {
   const { device, connection } = peerDevice;
-  const { backing } = device;
+  const backing = upToDateBacking(device);
   const { sector } = request;
   const { life } = connection.io;
   const reply = (offset: number): void => {
     const digest = new Uint8Array(8);
     new DataView(digest.buffer).setBigUint64(0, BigInt(offset));
-    if (life === connection.io.life && isConnected(connection))
+    if (isStillConnected(connection, life))
       connection.link.sendData({ type: 'P_OV_REPLY', ...fieldsOf(peerDevice, request), digest });
   };
-  if (backing === undefined || device.now.disk !== DiskState.UpToDate || sector >= device.size)
-    return reply(0);
+  if (backing === undefined || sector >= device.size) return reply(0);
   backing.hold();
   backing.seekData(sector * 512, 'data', (offset) => {
     reply(offset);
@@ -314,10 +318,10 @@ export function releaseReads({ connections }: Resource, isMeant: (reader: PeerDe
 /** A request of the peer for data: checks its state before anything is read. */
 export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   const { repl } = peerDevice.now;
-  const { connection } = peerDevice;
+  const { speaks84 } = peerDevice.connection.capabilities;
   const isPreparing = repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS;
   if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, 'P_RS_CANCEL', block);
   else if (isOfSync(block.purpose) && repl === ReplicationState.Ahead)
-    sendAck(peerDevice, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
+    sendAck(peerDevice, speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
   else new ServedRead(peerDevice, block).start();
 }

@@ -12,6 +12,7 @@ import { type Device } from '../../model/objects';
 import { overlap, type SectorRange, without } from '../../model/sector-range';
 import { whenStateChanges } from '../../model/waiters';
 import { handleDiskError } from '../disk/disk-errors';
+import { setOutOfSync } from '../peers';
 import { knowsBadBlocks } from './ask-peer';
 import {
   peersWithCopy,
@@ -90,11 +91,13 @@ class Repairs {
 
   add(range: SectorRange, place: string): ReadErrorOutcome {
     const { device, backing } = this;
-    if (this.isUsable && backing.bad.overlaps(range.sector, range.sectors))
-      return this.suspects.some((one) => overlap(one, range)) ? 'repairing' : 'bad';
-    if (this.isUsable && (peersWithCopy(device, range).length > 0 || !this.isBesideKernel)) {
-      this.enqueue(range, place, 0);
-      return 'repairing';
+    if (this.isUsable) {
+      if (backing.bad.overlaps(range.sector, range.sectors))
+        return this.suspects.some((one) => overlap(one, range)) ? 'repairing' : 'bad';
+      if (peersWithCopy(device, range).length > 0 || !this.isBesideKernel) {
+        this.enqueue(range, place, 0);
+        return 'repairing';
+      }
     }
     this.giveUp([{ sector: range.sector, sectors: range.sectors, place }, ...this.suspects]);
     return 'failed';
@@ -130,12 +133,11 @@ class Repairs {
   /** Applies on-io-error after this node's delay, unless ours is the last UpToDate disk by then. */
   private giveUpInTurn(block: SectorRange, reason: string): void {
     const { resource } = this.device;
-    const onTimer = (): void => {
+    resource.after(resource.nodeId * DETACH_IN_TURN, () => {
       if (!this.isUsable || upToDatePeers(this.device).length === 0) return;
       logLine(this.device, 'error', reason);
       this.giveUp([{ ...block, place: PLACE }]);
-    };
-    resource.after(resource.nodeId * DETACH_IN_TURN, onTimer);
+    });
   }
   private countError(block: SectorRange): void {
     const now = this.device.resource.time;
@@ -207,9 +209,7 @@ class Repairs {
     };
     // A crashed Primary's copy may differ from that of an absent node in a write that was not flushed.
     if (upToDatePeers(device).length === 0)
-      for (const { connection, bitmapSlot } of device.peerDevices)
-        if (!isConnected(connection) && bitmapSlot >= 0)
-          backing.bitmap.setRange(bitmapSlot, block.sector, block.sectors);
+      for (const peer of device.peerDevices) if (!isConnected(peer.connection)) setOutOfSync(peer, block);
     rewriteOwnCopy(device, backing, block.sector, data, (error) =>
       error === 0 ? this.isReadable(block, confirmed, staysBad) : this.giveUp(),
     );

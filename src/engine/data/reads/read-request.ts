@@ -1,7 +1,7 @@
 /** Reads of the application, from the local disk or from a peer (engine.md 10.10). */
 import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
-import { isConnected, isSyncTarget } from '../../facts/derived';
+import { isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../../model/objects';
@@ -11,6 +11,7 @@ import { whenStateChanges } from '../../model/waiters';
 import { bitOf } from '../../node-mask';
 import { Errno, type ErrnoCode } from '../../ports';
 import { type BlockFields } from '../block-packets';
+import { isConnectedUpToDate } from '../peers';
 import { answer, askPeer, findRead, leavePeer } from './ask-peer';
 import { RangeWatch, readPeerCopies } from './copies';
 import { handleReadError } from './read-errors';
@@ -57,7 +58,7 @@ function awaitAdmission(request: ReadRequest): void {
 function submitRead(request: ReadRequest): void {
   const { device, sector, sectors } = request;
   const local = request.localTried ? undefined : locallyReadable(device, sector, sectors);
-  const peer = pickPeer(request, local !== undefined);
+  const peer = pickPeer(request, local);
   if (peer) {
     request.tried |= bitOf(peer.peerNodeId);
     askPeer(request, peer);
@@ -130,11 +131,10 @@ const PROTOCOL_RANK = { A: 0, B: 1, C: 2 } as const;
 /** The peers that may serve the read now and have the strongest protocol among those, by ascending node id. */
 function candidates(request: ReadRequest): PeerDevice[] {
   const able = request.device.peerDevices.filter(
-    ({ now, connection }) =>
-      now.pdsk === DiskState.UpToDate &&
-      connection.options.allowRemoteRead &&
-      isConnected(connection) &&
-      (request.tried & bitOf(connection.peerNodeId)) === 0,
+    (peer) =>
+      isConnectedUpToDate(peer) &&
+      peer.connection.options.allowRemoteRead &&
+      (request.tried & bitOf(peer.peerNodeId)) === 0,
   );
   const best = Math.max(...able.map(({ connection }) => PROTOCOL_RANK[connection.options.protocol]));
   return able
@@ -142,22 +142,22 @@ function candidates(request: ReadRequest): PeerDevice[] {
     .sort((a, b) => a.peerNodeId - b.peerNodeId);
 }
 
-function pickPeer(request: ReadRequest, haveLocal: boolean): PeerDevice | undefined {
+function pickPeer(request: ReadRequest, local: BackingDevice | undefined): PeerDevice | undefined {
   const { device } = request;
   const policy = device.diskOptions?.readBalancing ?? 'prefer-local';
-  if (haveLocal && (policy === 'prefer-local' || policy === 'when-congested-remote')) return undefined;
+  if (local && (policy === 'prefer-local' || policy === 'when-congested-remote')) return undefined;
   const peers = candidates(request);
   const next = peers.find(({ peerNodeId }) => peerNodeId > device.io.lastReadPeer) ?? peers[0];
   if (next === undefined) return undefined;
-  if (haveLocal && !prefersPeer(policy, request, next)) return undefined;
+  if (local && !prefersPeer(policy, request, local, next)) return undefined;
   device.io.lastReadPeer = next.peerNodeId;
   return next;
 }
 
-function prefersPeer(policy: string, request: ReadRequest, peer: PeerDevice): boolean {
+function prefersPeer(policy: string, request: ReadRequest, local: BackingDevice, peer: PeerDevice): boolean {
   const { device } = request;
   if (policy === 'round-robin') return (device.io.readLocallyNext = !device.io.readLocallyNext);
-  if (policy === 'least-pending') return (device.backing?.references ?? 0) > peer.io.pending;
+  if (policy === 'least-pending') return local.references > peer.io.pending;
   const stripe = /^(\d+)([KM])-striping$/.exec(policy);
   if (stripe === null) return policy === 'prefer-remote';
   const bytes = Number(stripe[1]) * (stripe[2] === 'K' ? 1024 : 1048576);
@@ -209,9 +209,13 @@ export function readRefused(peerDevice: PeerDevice, reply: BlockFields, isBad = 
   logLine(peerDevice.device, 'error', `Got NegDReply; Sector ${sector}s, len ${sectors * 512}.`);
   leavePeer(request);
   if (isBad) request.badOn |= bitOf(peerDevice.peerNodeId);
-  if (request.wanted === 'any-disk') submitRead(request);
-  else answer(request, Errno.EIO);
+  tryElsewhere(request, submitRead);
   return true;
+}
+/** A read of one peer's copy fails with that peer. */
+function tryElsewhere(request: ReadRequest, retry: (request: ReadRequest) => void): void {
+  if (request.wanted === 'any-disk') retry(request);
+  else answer(request, Errno.EIO);
 }
 /** The connection is gone: its reads are tried elsewhere. */
 export function loseReads(connection: Connection): void {
@@ -220,7 +224,6 @@ export function loseReads(connection: Connection): void {
     leavePeer(request);
     // The peer has not refused the read, and may be back before the others are lost.
     request.tried &= ~bitOf(connection.peerNodeId);
-    if (request.wanted === 'any-disk') startRead(request);
-    else answer(request, Errno.EIO);
+    tryElsewhere(request, startRead);
   }
 }

@@ -5,7 +5,7 @@
  */
 import { DiskState, Role } from '../../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../../wire/uuids110';
-import { peerSays } from '../../facts/derived';
+import { hasPrimaryPeer, peerSays } from '../../facts/derived';
 import { hasOwnData, servesData } from '../../facts/node-data';
 import { hasLostWrites } from '../../facts/unflushed-writes';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
@@ -20,8 +20,8 @@ import { answer } from './ask-peer';
 import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
 import { handleReadError } from './read-errors';
 
-const isSolePrimary = ({ resource: { now, usesQuorum, connections } }: Device): boolean =>
-  now.role === Role.Primary &&
+const isSolePrimary = ({ resource: { isPrimary, usesQuorum, connections } }: Device): boolean =>
+  isPrimary &&
   usesQuorum &&
   connections.every((peer) => peer.now.peerRole !== Role.Primary && peer.options.protocol === 'C');
 
@@ -39,8 +39,7 @@ export const readNeedsUuid = (device: Device): boolean =>
 
 /** A node that was demoted by force has not waited for its writes, and one of them is still on its way to these sectors of our disk. */
 export const awaitsFormerPrimary = ({ io, resource }: Device, { sector, sectors }: SectorRange): boolean =>
-  io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined &&
-  resource.connections.every(({ now }) => now.peerRole !== Role.Primary);
+  io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined && !hasPrimaryPeer(resource);
 
 /** A report with STABLE is from before our promotion. */
 const DOUBTS = UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY;

@@ -1,5 +1,4 @@
 /** The steps of an application write before its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
-import { Role } from '../../../control/contract/states';
 import { hasUpToDateDisk } from '../../facts/derived';
 import { isBlocked, isSendBufferFull, takesRequests, writableBacking } from '../../facts/may-write';
 import { awaitsLossOfDisk } from '../../facts/unflushed-writes';
@@ -19,8 +18,7 @@ import { localDone, submit } from './submit-write';
 /** Starts a write, or retries one that had to wait. It never completes before this function returns. */
 export function startWrite(request: WriteRequest): void {
   const { device } = request;
-  const { resource } = device;
-  if (resource.now.role !== Role.Primary) {
+  if (!device.resource.isPrimary) {
     logLine(device, 'error', 'Rejected WRITE request, not in Primary role.');
     answer(request, Errno.EIO);
   } else if (device.admission === 'fails') answer(request, Errno.EIO);
@@ -41,14 +39,12 @@ const LOOK_AT_SEND_BUFFER = 2;
 
 function awaitNetwork(request: WriteRequest): void {
   const { device } = request;
-  const { actions, ports } = device.resource.host;
-  device.io.waiting.push(request);
-  device.io.sendBufferTimer ??= ports.scheduler.after(LOOK_AT_SEND_BUFFER, {
-    onTimer: () => {
-      device.io.sendBufferTimer = undefined;
-      device.peerDevices.forEach(watchCongestion);
-      actions.requestsMayGoOn(device);
-    },
+  const { io, resource } = device;
+  io.waiting.push(request);
+  io.sendBufferTimer ??= resource.after(LOOK_AT_SEND_BUFFER, () => {
+    io.sendBufferTimer = undefined;
+    device.peerDevices.forEach(watchCongestion);
+    resource.host.actions.requestsMayGoOn(device);
   });
 }
 
@@ -63,12 +59,7 @@ const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWri
 function tryPastConflicts(request: WriteRequest): void {
   const { device } = request;
   if (!device.io.intervals.mustWait(request, CONFLICTING)) return takeExtents(request);
-  device.io.conflicts.push({
-    retryAfterConflict: () => {
-      if (isToStartAgain(request)) startAgain(request);
-      else tryPastConflicts(request);
-    },
-  });
+  device.io.conflicts.push({ retryAfterConflict: () => goOnAfterWait(request, tryPastConflicts) });
 }
 
 function takeExtents(request: WriteRequest): void {
@@ -81,17 +72,17 @@ function takeExtents(request: WriteRequest): void {
 function extentsActive(request: WriteRequest, error: ErrnoCode): void {
   // The disk is going away: the peers may still take the write.
   if (error !== 0) request.backing = undefined;
-  goOnAfterWait(request);
+  goOnAfterWait(request, submitInTurn);
 }
-function goOnAfterWait(request: WriteRequest): void {
+function goOnAfterWait(request: WriteRequest, step: (request: WriteRequest) => void): void {
   if (isToStartAgain(request)) startAgain(request);
-  else submitInTurn(request);
+  else step(request);
 }
 /** A resync reply may have overtaken the write while it waited. */
 function submitInTurn(request: WriteRequest): void {
   const { intervals, conflicts } = request.device.io;
   if (!intervals.find(request.sector, request.sectors, RESYNC_ON_DISK)) return submit(request);
-  conflicts.push({ retryAfterConflict: () => goOnAfterWait(request) });
+  conflicts.push({ retryAfterConflict: () => goOnAfterWait(request, submitInTurn) });
 }
 const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
   (repeats ? !takesRequests(device) : isBlocked(device)) ||
@@ -111,7 +102,7 @@ function startAgain(request: WriteRequest): void {
 export function resendRetained(device: Device): void {
   const { io, resource } = device;
   if (io.toResend === 0) return;
-  if (resource.now.role !== Role.Primary) giveUpRetained(device);
+  if (!resource.isPrimary) giveUpRetained(device);
   // A disk that has sent P_NEG_ACK would refuse them again; its peer is about to report the failure.
   else if (!takesRequests(device) || !hasUpToDateDisk(device) || awaitsLossOfDisk(device)) return;
   else if (device.newUuid.isNeeded) askForNewUuid(device);

@@ -3,7 +3,7 @@
  * is UpToDate, and on each peer under protocol C that was sent them. If no other node has an UpToDate disk, one peer under
  * protocol A or B is enough, and is waited for. The kernel module waits for one disk only (engine.md 10.3).
  */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
@@ -14,10 +14,11 @@ import { type Device, type Resource, wantsBitmap } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
-import { flushUnsupported, handleFlushError } from '../disk/disk-errors';
+import { flushFailed, handleFlushError } from '../disk/disk-errors';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
+import { bitsOf, hasUnflushedUpTo } from '../peers';
 import { failsEveryFlush, mayHaveLostCache, noteFlushFailed } from './own-cache';
 
 /** Re-evaluates the flushes that have not completed. Call it after changing anything that they wait for. */
@@ -32,8 +33,8 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
   /** The disk that was flushed, and the result: undefined while that flush is in flight, during which the disk stays attached. */
   private flushed: BackingDevice | undefined;
   private localError: ErrnoCode | undefined;
-  /** Undefined until the flush completes. */
-  private error: ErrnoCode | undefined;
+  private isCompleted = false;
+  private error: ErrnoCode = 0;
 
   constructor(
     private readonly device: Device,
@@ -47,11 +48,13 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     this.look();
   }
   look(): void {
-    const outcome = this.error === undefined ? this.outcome() : undefined;
+    if (this.isCompleted) return;
+    const outcome = this.outcome();
     if (outcome === undefined) return;
     const { resource } = this.device;
     // This flush succeeds on the peers' copies alone, so our failed disk no longer counts as having all completed writes.
     if (outcome === 0 && mayHaveLostCache(this.device)) noteCompletedWrite(this.device, false);
+    this.isCompleted = true;
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);
     resource.host.ports.scheduler.soon(this);
@@ -59,7 +62,7 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
   /** Runs as a task, and reports the result to the application. */
   run(): void {
     if (this.error !== 0) noteFlushFailed(this.device, this.opener);
-    this.waiter.onIoDone(this.error ?? Errno.EIO);
+    this.waiter.onIoDone(this.error);
   }
 
   /** 0 or an errno; undefined while the flush has to wait. */
@@ -70,7 +73,7 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     if (failsEveryFlush(device) || this.opener.flushFails) return Errno.EIO;
     const localError = this.localOutcome();
     // A Secondary has written nothing that another node could lack.
-    if (localError === undefined || device.resource.now.role !== Role.Primary) return localError;
+    if (localError === undefined || !device.resource.isPrimary) return localError;
     return this.outcomeWithPeers(localError);
   }
 
@@ -85,7 +88,7 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     }
     const error = this.localError;
     // After any error but "unsupported" the disk is about to be detached, and the flush waits for that.
-    return error === 0 || (error !== undefined && flushUnsupported(error)) ? error : undefined;
+    return error === undefined || flushFailed(error) ? undefined : error;
   }
 
   onDiskDone(error: ErrnoCode): void {
@@ -104,7 +107,7 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     let mayGetCopy = false;
     for (const peer of device.peerDevices) {
       const { connection, now, peerNodeId } = peer;
-      const isUnflushed = (connection.io.sentWrites.first()?.dagtag ?? Infinity) <= this.askedAt;
+      const isUnflushed = hasUnflushedUpTo(connection, this.askedAt);
       if (!isUnflushed || !isConnected(connection)) {
         if (isUnflushed || hasLostWrites(peer)) lacking |= bitOf(peerNodeId);
         else if (isConnected(connection)) holding |= bitOf(peerNodeId);
@@ -122,8 +125,6 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
 /** Absent disks may hold the last writes of an earlier Primary, or of this one before a daemon restart, only in their caches. */
 function absentSincePromotion({ resource, hasWritten, backing, options, peerDevices }: Device): number {
   if (hasWritten || !resource.usesQuorum) return 0;
-  let absent = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
-  for (const peer of peerDevices)
-    if (wantsBitmap(peer) && peer.now.pdsk !== DiskState.UpToDate) absent |= bitOf(peer.peerNodeId);
-  return absent;
+  const own = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
+  return own | bitsOf(peerDevices.filter(wantsBitmap).filter(({ now }) => now.pdsk !== DiskState.UpToDate));
 }

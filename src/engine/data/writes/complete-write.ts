@@ -3,8 +3,7 @@
  * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. Then
  * facts/completion-gate.ts decides.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { isConnected } from '../../facts/derived';
+import { ReplicationState } from '../../../control/contract/states';
 import { isBlocked, takesRequests, writableBacking } from '../../facts/may-write';
 import { isAbsentAndInSync } from '../../facts/node-data';
 import { type Device, type Resource } from '../../model/objects';
@@ -16,10 +15,12 @@ import { Errno, type ErrnoCode } from '../../ports';
 import { notePeerAck, retireRequests, startNewEpoch, startNewEpochSoon } from '../../send/transfer-log';
 import { reportViolation } from '../../state/invariants';
 import { wakeConflicts } from '../conflicts';
+import { connectedNodes } from '../peers';
 import { lookAtFlushes } from './app-flush';
 import { confirmedDevices, isWithheld, stopAwaitingConfirmation } from './confirm-uuid';
 import { completeFlushes } from './flush-requests';
-import { dropDurable, mayNotBeRetained, resendFrom, retainData } from './retained-data';
+import { writesOf } from './logged-writes';
+import { dropDurable, isOnOurDisk, mayNotBeRetained, resendFrom, retainData } from './retained-data';
 import { completionGate, type Verdict } from '../../facts/completion-gate';
 import { askForNewUuid, isAnyDiskAttaching } from '../../uuid/create-needed-uuid';
 
@@ -71,23 +72,17 @@ export function giveUpConfirmation(resource: Resource): void {
   if (resource.isSuspended && !resource.now.failIo) return;
   const connected = connectedNodes(resource);
   for (const device of resource.devices) {
-    if (device.io.unconfirmedUuid === undefined) continue;
+    if (!isWithheld(device)) continue;
     stopAwaitingConfirmation(device);
-    for (let request = resource.io.logHead; request; request = request.next)
-      if (request.device === device && !request.completed) request.doubt(~connected);
+    for (const request of incompleteWrites(device)) request.doubt(~connected);
     completionWithheld(device);
   }
 }
-export function connectedNodes({ connections }: Resource): number {
-  let connected = 0;
-  for (const peer of connections) if (isConnected(peer)) connected |= bitOf(peer.peerNodeId);
-  return connected;
-}
+const incompleteWrites = (device: Device): WriteRequest[] =>
+  writesOf(device).filter(({ completed }) => !completed);
+
 export function completionWithheld(device: Device): void {
-  const waiting: WriteRequest[] = [];
-  for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device && !request.completed) waiting.push(request);
-  for (const request of waiting) settle(request);
+  for (const request of incompleteWrites(device)) settle(request);
 }
 
 export function retire(resource: Resource): void {
@@ -102,12 +97,12 @@ const okAtPeers = ({ okMask, partialMask }: WriteRequest): number => okMask & ~p
 function verdictOn(request: WriteRequest): Verdict {
   const { device, backing, localOk, okMask } = request;
   const own = device.options.intentionalDiskless && !localOk ? 0 : bitOf(device.resource.nodeId);
-  const isOnOwnDisk = localOk && backing === writableBacking(device);
-  let lacking = isOnOwnDisk ? 0 : own;
+  const okHere = localOk && backing === writableBacking(device) ? own : 0;
+  let lacking = own & ~okHere;
   for (const { options, now, peerNodeId } of device.peerDevices)
     if (options.bitmap && ((okMask & bitOf(peerNodeId)) === 0 || now.repl === ReplicationState.Off))
       lacking |= bitOf(peerNodeId);
-  return completionGate(device, okAtPeers(request) | (isOnOwnDisk ? own : 0), lacking);
+  return completionGate(device, okAtPeers(request) | okHere, lacking);
 }
 
 /** Undefined: the write keeps waiting. If waiting here would block a resync or an attach, a verdict is returned and the write restarts. */
@@ -125,8 +120,8 @@ function outcomeOf(request: WriteRequest): Verdict | undefined {
 
 /** Under protocol A and B only the barrier ack says that a peer has written a FUA write. As for a flush, one UpToDate disk is enough. */
 function awaitsStableCopy(request: WriteRequest): boolean {
-  const { device, fua, repeats, localOk, barrierMask } = request;
-  if (!fua || repeats || (localOk && device.now.disk === DiskState.UpToDate)) return false;
+  const { device, fua, repeats, barrierMask } = request;
+  if (!fua || repeats || isOnOurDisk(request)) return false;
   let unconfirmed = 0;
   for (const { options, peerNodeId } of device.resource.connections)
     if (options.protocol !== 'C') unconfirmed |= barrierMask & bitOf(peerNodeId);
@@ -151,13 +146,15 @@ function complete(request: WriteRequest, verdict: Verdict | 'restarts'): void {
     verdict === 'restarts' ||
     (verdict !== 'fails' && (resource.isSuspended || request.localOk || okAtPeers(request) !== 0));
   request.enter(!ok && !request.repeats && mayTryAgain ? 'postponed' : 'completed');
-  if (request.dagtag > device.io.completedUpTo) device.io.completedUpTo = request.dagtag;
+  device.io.completedUpTo = Math.max(device.io.completedUpTo, request.dagtag);
   device.io.intervals.remove(request);
   if (request.epoch === resource.io.epoch) startNewEpochSoon(resource);
   wakeConflicts(device);
-  if (!ok && request.repeats) return void resendFrom(request);
-  if (ok) retainData(request);
-  if (request.stage === 'completed') answer(request, ok ? 0 : Errno.EIO);
+  if (ok) {
+    retainData(request);
+    answer(request, 0);
+  } else if (request.repeats) resendFrom(request);
+  else if (!mayTryAgain) answer(request, Errno.EIO);
 }
 
 function startAfresh(request: WriteRequest): void {
@@ -193,12 +190,12 @@ function finishWrite(request: WriteRequest): void {
 function applyBits(request: WriteRequest): void {
   const { backing } = request;
   if (backing === undefined) return;
-  const { bitmap, superblock } = backing;
+  const { bitmap } = backing;
   let settled = 0;
   // Iterates over the node ids in the mask, lowest first.
   for (let left = request.localOk ? request.okMask : 0; left !== 0; left &= left - 1) {
     const nodeId = 31 - Math.clz32(left & -left);
-    const slot = superblock.peers[nodeId]?.bitmapIndex ?? -1;
+    const slot = backing.slotOf(nodeId);
     if (slot < 0) continue;
     settled |= 1 << slot;
     if (request.inSyncMask & bitOf(nodeId)) clearWritten(bitmap, slot, request);

@@ -3,14 +3,16 @@
  * stored that UUID and the writes durably: otherwise a node that returns with the old UUID could win without them.
  * Where lost quorum suspends I/O, these peers must also make up a quorum.
  */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { isConnected, peerSays } from '../../facts/derived';
+import { hasPrimaryPeer, peerSays } from '../../facts/derived';
 import { sameUuid } from '../../model/lineage';
 import { hasYetToConfirmUuid } from '../../facts/unflushed-writes';
 import { hex16, logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../../model/objects';
 import { bitOf } from '../../node-mask';
+import { bitsOf, isConnectedUpToDate } from '../peers';
+import { hasWritesInLog, someWrite } from './logged-writes';
 
 /** Sign of the difference: epoch numbers wrap. */
 const isBefore = (epoch: number, other: number): boolean => ((epoch - other) | 0) < 0;
@@ -20,10 +22,7 @@ const suspendsWithoutQuorum = ({ options }: Resource): boolean => options.onNoQu
 /** Called once the UUID is sent. Writes in flight wait too: after a power loss, a peer with them would look no newer than one without. */
 export function awaitUuidConfirmation({ resource, io, peerDevices }: Device): void {
   const peers = peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established);
-  io.unconfirmedUuid = {
-    announcedInEpoch: resource.io.epoch,
-    awaited: peers.reduce((nodes, { peerNodeId }) => nodes | bitOf(peerNodeId), 0),
-  };
+  io.unconfirmedUuid = { announcedInEpoch: resource.io.epoch, awaited: bitsOf(peers) };
 }
 
 export function noteUuidConfirmed({ device: { io }, peerNodeId }: PeerDevice): void {
@@ -47,7 +46,7 @@ export function noteConfirmation(connection: Connection, barrier: number): void 
 }
 /** Beside another Primary the report may be of that one's next UUID already. */
 const owesReport = (peer: PeerDevice): boolean =>
-  peer.resource.connections.every(({ now }) => now.peerRole !== Role.Primary) &&
+  !hasPrimaryPeer(peer.resource) &&
   peer.now.pdsk === DiskState.UpToDate &&
   peer.reportedDisk === DiskState.UpToDate &&
   peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS) &&
@@ -55,18 +54,17 @@ const owesReport = (peer: PeerDevice): boolean =>
 
 function holdsUpWithheld({ device, connection, resource }: PeerDevice): boolean {
   const bit = bitOf(connection.peerNodeId);
-  for (let request = resource.io.logHead; request; request = request.next) {
-    if (request.device !== device) continue;
-    if (((request.pendingMask | request.barrierMask) & bit) !== 0) return true;
-  }
-  return false;
+  return someWrite(
+    resource,
+    (request) => request.device === device && ((request.pendingMask | request.barrierMask) & bit) !== 0,
+  );
 }
 
 /** Devices whose UUID counts as durable now; the caller completes the writes that waited. */
 export function confirmedDevices(resource: Resource): Device[] {
   const confirmed = resource.devices.filter(
     (device) =>
-      device.io.unconfirmedUuid !== undefined &&
+      isWithheld(device) &&
       (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWritesInLog(device))) &&
       !resource.isSuspended &&
       hasUpToDateDisk(device) &&
@@ -80,18 +78,11 @@ export function confirmedDevices(resource: Resource): Device[] {
   }
   return confirmed;
 }
-export function hasWritesInLog(device: Device): boolean {
-  for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device) return true;
-  return false;
-}
 /** A peer that has just reconnected is not yet known to have the withheld writes: they are resent first. */
 const hasUpToDateDisk = ({ now, peerDevices }: Device): boolean =>
-  now.disk === DiskState.UpToDate ||
-  peerDevices.some((peer) => isConnected(peer.connection) && peer.now.pdsk === DiskState.UpToDate);
+  now.disk === DiskState.UpToDate || peerDevices.some(isConnectedUpToDate);
 /** A connected peer has yet to make the UUID or the withheld writes durable. Lost peers do not count. */
 const holdsUpConfirmation = (peer: PeerDevice): boolean =>
-  isConnected(peer.connection) &&
+  isConnectedUpToDate(peer) &&
   peer.connection.options.protocol === 'C' &&
-  peer.now.pdsk === DiskState.UpToDate &&
   (hasYetToConfirmUuid(peer) || holdsUpWithheld(peer));

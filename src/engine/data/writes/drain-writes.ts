@@ -1,9 +1,9 @@
 /** Waiting until every write of a device is durable on every peer that gets it. */
 import { type Device, type Resource } from '../../model/objects';
 import { startNewEpoch } from '../../send/transfer-log';
-import { connectedNodes } from './complete-write';
 import { awaitsLossOfDisk } from '../../facts/unflushed-writes';
-import { hasWritesInLog } from './confirm-uuid';
+import { connectedNodes } from '../peers';
+import { hasWritesInLog, someWrite } from './logged-writes';
 
 const LOOK_AGAIN_MILLISECONDS = 5;
 
@@ -13,9 +13,11 @@ const LOOK_AGAIN_MILLISECONDS = 5;
  */
 export function writesGoOn(resource: Resource): boolean {
   const connected = connectedNodes(resource);
-  for (let request = resource.io.logHead; request; request = request.next)
-    if (request.localPending || ((request.pendingMask | request.barrierMask) & connected) !== 0) return true;
-  return false;
+  return someWrite(
+    resource,
+    ({ localPending, pendingMask, barrierMask }) =>
+      localPending || ((pendingMask | barrierMask) & connected) !== 0,
+  );
 }
 
 /**
@@ -24,15 +26,14 @@ export function writesGoOn(resource: Resource): boolean {
  */
 export function drainWrites(device: Device, done: () => void): () => void {
   const { resource } = device;
-  const { scheduler } = resource.host.ports;
   const release = holdRequests(device);
   const look = (): void => {
     startNewEpoch(resource);
     const isBusy = resource.isSuspended ? writesGoOn(resource) : hasWritesInLog(device);
     if (!isBusy && !awaitsLossOfDisk(device)) done();
-    else scheduler.after(LOOK_AGAIN_MILLISECONDS, { onTimer: look });
+    else resource.after(LOOK_AGAIN_MILLISECONDS, look);
   };
-  scheduler.soon({ run: look });
+  resource.soon(look);
   return release;
 }
 

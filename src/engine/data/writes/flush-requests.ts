@@ -6,10 +6,10 @@
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { isConnected, isSyncTarget, peerSays } from '../../facts/derived';
+import { gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
-import { type TargetRun } from '../../model/resync-run';
+import { type TargetRun, targetRunOf } from '../../model/resync-run';
 import {
   type DeviceChange,
   type PeerDeviceChange,
@@ -18,6 +18,7 @@ import {
 } from '../../model/state-change';
 import { bitOf, hasNode, NO_NODES } from '../../node-mask';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
+import { bitsOf } from '../peers';
 
 const takesPart = (connection: Connection): boolean =>
   isConnected(connection) && connection.capabilities.flushesRequests;
@@ -66,9 +67,7 @@ const meetsNewPrimary = ({ peers }: DeviceChange): boolean =>
   peers.some((peer) => isSyncTarget(peer.old.repl) || peer.new.repl === ReplicationState.PausedSyncT) &&
   peers.some(
     ({ link, new: { repl } }) =>
-      link.old.peerRole !== Role.Primary &&
-      link.new.peerRole === Role.Primary &&
-      (link.old.peerRole === Role.Unknown || repl === ReplicationState.PausedSyncT),
+      gainsPrimary(link) && (link.old.peerRole === Role.Unknown || repl === ReplicationState.PausedSyncT),
   );
 
 /** A Primary forwards the request only to the nodes connected at that moment, so the request is repeated at growing intervals. */
@@ -79,41 +78,31 @@ function askPrimaries(resource: Resource, patience = FIRST_REPEAT_MILLISECONDS):
   const primaries = resource.connections.filter(isPrimaryToAsk);
   io.flushExpected.clear();
   if (primaries.length === 0) return;
-  repeatLater(resource, ++io.flushSequence, patience);
+  const flushSequence = ++io.flushSequence;
+  repeatLater(resource, flushSequence, patience);
   for (const primary of primaries) {
     io.flushExpected.set(primary.peerNodeId, bitOf(primary.peerNodeId) | upToDatePeers(resource));
-    primary.link.sendData({
-      type: 'P_FLUSH_REQUESTS',
-      volume: NO_VOLUME,
-      flushSequence: io.flushSequence,
-    });
+    primary.link.sendData({ type: 'P_FLUSH_REQUESTS', volume: NO_VOLUME, flushSequence });
   }
 }
 function repeatLater(resource: Resource, sequence: number, patience: number): void {
-  const { io, host } = resource;
-  const onTimer = (): void => {
+  const { io } = resource;
+  resource.after(patience, () => {
     if (io.flushSequence !== sequence || !awaitsFlush(resource)) return;
     const haveAnswered = [...io.flushExpected].every(([primary, mask]) => (mask & bitOf(primary)) === 0);
     if (haveAnswered) askPrimaries(resource, 2 * patience);
     else repeatLater(resource, sequence, patience);
-  };
-  host.ports.scheduler.after(patience, { onTimer });
+  });
 }
-function upToDatePeers(resource: Resource): number {
-  let mask = 0;
-  for (const connection of resource.connections)
-    if (takesPart(connection) && isUpToDate(connection)) mask |= bitOf(connection.peerNodeId);
-  return mask;
-}
+const upToDatePeers = ({ connections }: Resource): number =>
+  bitsOf(connections.filter(takesPart).filter(isUpToDate));
 const isUpToDate = (connection: Connection): boolean =>
   connection.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 
 /** No reply is awaited from a node that is gone, or no longer UpToDate. A demoted Primary still replies, behind its last peer acks. */
 function cancelLost(resource: Resource): void {
-  const { flushExpected } = resource.io;
-  if (flushExpected.size === 0) return;
   const able = upToDatePeers(resource);
-  for (const [node, mask] of flushExpected) {
+  for (const [node, mask] of resource.io.flushExpected) {
     const primary = resource.connectionTo(node);
     const isThere = primary !== undefined && takesPart(primary);
     settle(resource, node, isThere ? mask & (able | bitOf(node)) : 0);
@@ -133,11 +122,9 @@ export function flushAcked(from: Connection, sequence: number, primaryNode: numb
   if (sequence !== io.flushSequence || mask === undefined) return [];
   settle(resource, primaryNode, mask & ~bitOf(from.peerNodeId));
   if (awaitsFlush(resource)) return [];
-  return resource.devices.flatMap(({ peerDevices }) =>
-    peerDevices.flatMap(({ now, io: { resync } }) =>
-      now.repl === ReplicationState.SyncTarget && resync?.side === 'target' ? [resync] : [],
-    ),
-  );
+  return resource.devices
+    .flatMap(({ peerDevices }) => peerDevices.filter(({ now }) => now.repl === ReplicationState.SyncTarget))
+    .flatMap((source) => targetRunOf(source) ?? []);
 }
 
 // --- the Primary

@@ -5,8 +5,10 @@ import { type Connection, type PeerDevice, type Resource } from '../../model/obj
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { forgetSentTo } from '../../send/transfer-log';
+import { bitsOf, connectedNodes, setOutOfSync } from '../peers';
 import { lookAtFlushes } from './app-flush';
-import { connectedNodes, retire, settle } from './complete-write';
+import { retire, settle } from './complete-write';
+import { someWrite, writesOf } from './logged-writes';
 import { noteLostCopies } from './own-cache';
 import { resendFrom } from './retained-data';
 import { type PeerDeviceChange } from '../../model/state-change';
@@ -29,7 +31,7 @@ const isOnlyKeptCopy = (request: WriteRequest, lost: Connection): boolean =>
 
 /** The completed writes that these peers have not made durable are resent. All that have not completed restart after them. */
 export function writeAgain(resource: Resource, lost: readonly Connection[]): void {
-  const owed = lost.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
+  const owed = bitsOf(lost);
   for (let request = resource.io.logHead; request; request = request.next) {
     if (!request.completed) request.enter('restarts');
     else if ((request.barrierMask & owed) !== 0) resendFrom(request);
@@ -45,6 +47,8 @@ export function losePart(connection: Connection, request: WriteRequest): void {
   // No disk has the write, but none refused it either: it restarts, since a disk may have returned meanwhile.
   if (!request.completed && isOnNoDisk(request)) request.enter('restarts');
 }
+const isDurableOn = ({ okMask, barrierMask }: WriteRequest, peer: number): boolean =>
+  (okMask & ~barrierMask & peer) !== 0;
 const isOnNoDisk = ({ localOk, localPending, okMask, pendingMask, partialMask }: WriteRequest): boolean =>
   !localOk && !localPending && ((okMask | pendingMask) & ~partialMask) === 0;
 
@@ -68,8 +72,8 @@ export function connectionLost(connection: Connection): void {
 function doubtIncomplete({ resource, peerNodeId }: Connection): void {
   const bit = bitOf(peerNodeId);
   for (let request = resource.io.logHead; request; request = request.next) {
-    const isDurable = (request.okMask & ~request.barrierMask & bit) !== 0;
-    if (request.completed || !isDurable || request.device.now.disk === DiskState.UpToDate) continue;
+    if (request.completed || !isDurableOn(request, bit) || request.device.now.disk === DiskState.UpToDate)
+      continue;
     request.doubt(bit);
     if (isOnNoDisk(request)) request.enter('restarts');
   }
@@ -77,39 +81,37 @@ function doubtIncomplete({ resource, peerNodeId }: Connection): void {
 
 /** Sets the bits of every write that the peer has not made durable, before the bitmap is sent to it (engine.md 2.7 4e). */
 export function setUnflushedOutOfSync(peerDevice: PeerDevice): void {
-  const { device, bitmapSlot, connection } = peerDevice;
-  const bitmap = device.backing?.bitmap;
-  if (bitmap === undefined || bitmapSlot < 0) return;
-  const bit = bitOf(connection.peerNodeId);
-  for (let request = device.resource.io.logHead; request; request = request.next) {
-    const durable = (request.okMask & bit) !== 0 && (request.barrierMask & bit) === 0;
-    if (request.device === device && !durable) bitmap.setRange(bitmapSlot, request.sector, request.sectors);
-  }
+  const bit = bitOf(peerDevice.peerNodeId);
+  for (const request of writesOf(peerDevice.device))
+    if (!isDurableOn(request, bit)) setOutOfSync(peerDevice, request);
 }
 
 /** Some write waits for our disk, or for a connected peer. */
 export function hasIncompleteWrites(resource: Resource): boolean {
   const connected = connectedNodes(resource);
-  for (let request = resource.io.logHead; request; request = request.next)
-    if (!request.completed && (request.localPending || (request.pendingMask & connected) !== 0)) return true;
-  return false;
+  return someWrite(
+    resource,
+    ({ completed, localPending, pendingMask }) =>
+      !completed && (localPending || (pendingMask & connected) !== 0),
+  );
 }
 
 /**
  * The connection is lost while I/O is suspended, and the peer may still lose acknowledged writes in a power failure. Our disk has them and
  * serves the application, so they are set out of sync instead of being resent.
  */
-export function setUnflushedBits({ io, peerNodeId }: Connection): void {
+function setUnflushedBits({ io, peerNodeId }: Connection): void {
   const bit = bitOf(peerNodeId);
-  for (const { device, pendingMask, sector, sectors } of io.sentWrites.all()) {
-    const slot = device.peerDeviceOf(peerNodeId)?.bitmapSlot ?? -1;
-    if ((pendingMask & bit) !== 0 || slot < 0 || device.now.disk !== DiskState.UpToDate) continue;
-    device.backing?.bitmap.setRange(slot, sector, sectors);
+  for (const request of io.sentWrites.all()) {
+    const { device, pendingMask } = request;
+    const peer = device.peerDeviceOf(peerNodeId);
+    if (peer && (pendingMask & bit) === 0 && device.now.disk === DiskState.UpToDate)
+      setOutOfSync(peer, request);
   }
 }
 
 /** On connection loss, records the exposed UUID if the peer may lack writes that will not be resent. */
-export function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
+function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
   for (const peerDevice of peerDevices)
     if (hasUnflushed(peerDevice, areRetained)) peerDevice.known.unflushedUuid = peerDevice.device.exposedUuid;
 }

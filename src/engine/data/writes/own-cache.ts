@@ -2,7 +2,7 @@
  * Completed writes that are still in the cache of the Primary's own disk. A disk that fails may drop them, and still
  * accept the next flush when it is attached again.
  */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isDetached } from '../../facts/data-trust';
 import { peerSays } from '../../facts/derived';
@@ -58,8 +58,7 @@ export function noteLostCopies(connection: Connection): void {
   const { resource, io } = connection;
   for (const { device, stage, localOk, keeps } of io.sentWrites.all()) {
     if (stage !== 'completed' || !localOk || keeps || device.io.flushFails !== undefined) continue;
-    if (resource.now.role !== Role.Primary || writableBacking(device) || isElsewhere(device, connection))
-      continue;
+    if (!resource.isPrimary || writableBacking(device) || isElsewhere(device, connection)) continue;
     device.io.flushFails = 'unless-found';
     logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
     resource.host.settings.onRecordChanged?.(resource.name);
@@ -69,7 +68,7 @@ export function noteLostCopies(connection: Connection): void {
 /** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
 export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
   const { io, resource } = device;
-  if (resource.now.role !== Role.Primary) {
+  if (!resource.isPrimary) {
     io.flushFails = undefined;
     io.flushErrorOwed = false;
     io.cachedOn = undefined;
@@ -85,9 +84,10 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
     io.flushFails !== 'once' &&
     !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.peerDevice.refusedWrite === undefined)
   ) {
-    const isLost = mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device));
-    io.flushFails = isLost ? (isAttached ? 'once' : 'unless-found') : undefined;
-    if (isLost) logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
+    if (mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device))) {
+      io.flushFails = isAttached ? 'once' : 'unless-found';
+      logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
+    } else io.flushFails = undefined;
   }
   if (io.flushFails !== undefined && peers.some(returnsWithoutCache)) io.flushFails = 'once';
   if (isAttached) io.cachedOn = undefined;

@@ -4,6 +4,7 @@ import { type Connection, type PeerDevice } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { noteRefusedWrite } from '../../uuid/note-node-data';
+import { setOutOfSync } from '../peers';
 import { lookAtFlushes } from './app-flush';
 import { completeConfirmed, settle } from './complete-write';
 import { noteConfirmation } from './confirm-uuid';
@@ -23,8 +24,7 @@ export function peerAnswered(peerDevice: PeerDevice, request: WriteRequest, verd
     if ((request.okMask & bit) !== 0) peerLostWrite(connection, request);
     request.doubt(bit);
     if (request.dagtag > peerDevice.session.attachedAt) noteRefusedWrite(peerDevice, request);
-    const slot = peerDevice.bitmapSlot;
-    if (slot >= 0) request.device.backing?.bitmap.setRange(slot, request.sector, request.sectors);
+    setOutOfSync(peerDevice, request);
   } else request.noteTaken(bit, peerDevice.now.pdsk === DiskState.UpToDate, verdict === 'in-sync');
   settle(request);
 }
@@ -42,8 +42,7 @@ export function barrierAcked(connection: Connection, barrier: number, setSize: n
     writes.push(next);
     io.sentWrites.confirm(next);
   }
-  if (connection.options.onCongestion !== 'block')
-    io.confirmedAt = connection.resource.host.ports.scheduler.now();
+  if (connection.options.onCongestion !== 'block') io.confirmedAt = connection.resource.time;
   if (writes.length !== setSize)
     return `BAD! BarrierAck #${barrier} received with n_writes=${setSize}, expected n_writes=${writes.length}!`;
   for (const request of writes) stableOnPeer(connection, request);

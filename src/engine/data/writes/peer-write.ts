@@ -15,12 +15,12 @@ import { noteHeldBlocks, presentBasis } from '../../out-of-sync/bitmap-basis';
 import { clearByReport, clearWritten } from '../../out-of-sync/clear-bits';
 import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
 import { takesOurBits } from '../../out-of-sync/set-bits';
-import { type DiskWaiter, Errno, type ErrnoCode, type Retained } from '../../ports';
+import { type DiskWaiter, type ErrnoCode, type Retained } from '../../ports';
 import { sendOutOfSync } from '../../send/packet-sender';
 import { notePosition } from '../../state/peer-reports';
 import { type BlockRequest, sendAck } from '../block-packets';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
-import { handleDiskError } from '../disk/disk-errors';
+import { handleWriteError } from '../disk/disk-errors';
 import { type LocalWrite, writeLocally } from '../disk/local-write';
 import { releaseBuffer, takeBuffer } from './receive-buffers';
 import { finishEpochs } from './receive-epochs';
@@ -110,7 +110,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   onExtentsActive(error: ErrnoCode): void {
     if (error === 0) return this.afterExtents();
     this.holdsExtents = false;
-    this.finish(error);
+    this.finish('failed');
   }
   private afterExtents(): void {
     const { io, resource } = this.peerDevice.connection;
@@ -127,7 +127,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     const { connection } = this.peerDevice;
     notePosition(connection, Math.min(connection.lastDagtag, this.dagtag - this.sectors));
     // Our disk has nothing that the sender lacks. A bit for it would make us the sync source after its crash.
-    this.finish(Errno.EIO, this.peerDevice.bitmapSlot);
+    this.finish('failed', this.peerDevice.bitmapSlot);
   }
   retryAfterConflict(): void {
     const { device, now, bitmapSlot } = this.peerDevice;
@@ -147,19 +147,18 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   }
 
   onDiskDone(error: ErrnoCode): void {
-    const failed = error !== 0 || this.backing.aborted;
-    if (failed)
-      handleDiskError(this.peerDevice.device, 'drbd_endio_write_sec_final', this.fua ? 'meta-data' : 'data');
-    this.finish(failed ? error || Errno.EIO : 0);
+    if (error === 0 && !this.backing.aborted) return this.finish('written');
+    handleWriteError(this.peerDevice.device, 'drbd_endio_write_sec_final', this);
+    this.finish('failed');
   }
   private get alive(): boolean {
     return this.life === this.peerDevice.connection.io.life;
   }
 
-  private finish(error: ErrnoCode, slotWithoutBits = -1): void {
+  private finish(stage: 'written' | 'failed', slotWithoutBits = -1): void {
     const { peerDevice, sector, sectors } = this;
     const { connection, device } = peerDevice;
-    this.stage = error === 0 ? 'written' : 'failed';
+    this.stage = stage;
     releaseBuffer(connection, this.data.length);
     if (this.retained === undefined) giveBack(this.data);
     else this.retained.release();
@@ -219,9 +218,9 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       if (peerNodeId !== peerDevice.peerNodeId) tellSyncTarget(this, peerNodeId);
   }
 
-  /** We begin to resync `target`. Only the peer ack will say whether it has this write, but the bitmaps are exchanged now. */
+  /** We begin to resync `target`, of this volume. The bitmaps are exchanged before the peer ack says whether it has this write. */
   setBitsFor(target: PeerDevice): void {
-    if (target.device !== this.peerDevice.device || target.bitmapSlot < 0) return;
+    if (target.bitmapSlot < 0) return;
     this.backing.bitmap.setRange(target.bitmapSlot, this.sector, this.sectors);
     this.bitsSetFor |= 1 << target.peerNodeId;
   }
@@ -239,7 +238,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     // Each slot belongs to one node at most.
     let left = bitmap.slots;
     for (let nodeId = 0; left > 0 && nodeId < superblock.peers.length; nodeId++) {
-      const slot = superblock.peers[nodeId]?.bitmapIndex ?? -1;
+      const slot = backing.slotOf(nodeId);
       if (slot < 0) continue;
       left--;
       taken |= 1 << slot;

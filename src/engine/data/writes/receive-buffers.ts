@@ -26,17 +26,14 @@ export function releaseBuffer(connection: Connection, bytes: number): void {
   else resume(connection);
 }
 
-const resumeLater = (connection: Connection) =>
-  connection.resource.host.ports.scheduler.after(PATIENCE, { onTimer: () => resume(connection) });
+const resumeLater = (connection: Connection) => connection.resource.after(PATIENCE, () => resume(connection));
 
 /** Resumes in a separate task, because a write may finish while a packet is being handled. */
 function resume(connection: Connection): void {
   const { io, link, resource } = connection;
   const generation = io.bufferPause?.generation;
   io.bufferPause = undefined;
-  resource.host.ports.scheduler.soon({
-    run: () => {
-      if (generation === link.generation) resource.host.actions.resumeReading(connection);
-    },
+  resource.soon(() => {
+    if (generation === link.generation) resource.host.actions.resumeReading(connection);
   });
 }

@@ -5,7 +5,7 @@ import { type ReceiveEpoch } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Resource } from '../../model/objects';
 import { sendBarrierAck } from '../../send/packet-sender';
-import { flushData, flushUnsupported } from '../disk/disk-errors';
+import { flushData, flushFailed, flushUnsupported } from '../disk/disk-errors';
 
 /** The strongest write ordering that all attached disks allow. `disk-barrier` is implemented by flushes. */
 function allowedOrdering({ devices }: Resource): 'none' | 'drain' | 'flush' {
@@ -32,15 +32,12 @@ export function finishEpochs(connection: Connection): void {
   const { io, resource } = connection;
   for (let epoch = io.epochs[0]; epoch; epoch = io.epochs[0]) {
     if (epoch.barrier === undefined || epoch.active > 0 || epoch.flushing) return;
-    if (epoch.size > 0 && flushesEpochs(resource)) {
-      flushDisks(connection, epoch);
-      return;
-    }
+    if (epoch.size > 0 && flushesEpochs(resource)) return flushDisks(connection, epoch, epoch.barrier);
     retire(connection, epoch, epoch.barrier);
   }
 }
 
-function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
+function flushDisks(connection: Connection, epoch: ReceiveEpoch, barrier: number): void {
   const { io, resource } = connection;
   const { life } = io;
   epoch.flushing = true;
@@ -50,12 +47,12 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
     if (life === io.life) {
       epoch.flushing = false;
-      const isLost = (error !== 0 && !flushUnsupported(error)) || epoch.cached.some((write) => write.isLost);
+      const isLost = flushFailed(error) || epoch.cached.some((write) => write.isLost);
       if (isLost && tellsByDisconnecting(connection))
         resource.host.actions.failConnection(connection, ConnectionState.ProtocolError);
       else {
         for (const write of epoch.cached) write.revokeIfLost();
-        if (epoch.barrier !== undefined) retire(connection, epoch, epoch.barrier);
+        retire(connection, epoch, barrier);
         finishEpochs(connection);
       }
     }
@@ -69,7 +66,7 @@ function flushDisks(connection: Connection, epoch: ReceiveEpoch): void {
     flushData(device, device.backing, (error) => waiter.onDiskDone(error));
   }
   if (hasDisk) batch.started();
-  else resource.host.ports.scheduler.soon({ run: () => batch.started() });
+  else resource.soon(() => batch.started());
 }
 
 /**
@@ -85,6 +82,6 @@ function retire(connection: Connection, epoch: ReceiveEpoch, barrier: number): v
   io.epochs.shift();
   if (epoch.size > 0) sendBarrierAck(connection, barrier, epoch.size);
   const held = io.epochs[0]?.held;
-  if (held === undefined || held.length === 0) return;
+  if (!held?.length) return;
   for (const write of held.splice(0)) write.retryAfterConflict();
 }

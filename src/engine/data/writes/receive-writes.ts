@@ -1,15 +1,15 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
 import { isOrBecomesSyncSource, isSyncTarget } from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
-import { type ReceiveEpoch } from '../../model/io-state';
+import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
-import { type HandlerResult, peerFault, type PeerFault } from '../../model/packet-handler';
+import { type HandlerResult, peerFault, type PeerFault, reconnect } from '../../model/packet-handler';
 import { type SectorRange } from '../../model/sector-range';
 import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
@@ -18,11 +18,13 @@ import { noteRecentWrite } from '../../send/transfer-log';
 import { notePosition } from '../../state/peer-reports';
 import { sendAck } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
-import { flushData, flushUnsupported } from '../disk/disk-errors';
+import { flushData, flushFailed } from '../disk/disk-errors';
+import { setOutOfSync } from '../peers';
 import { dagtagReached, releaseReads } from '../reads/peer-read';
 import { loseReads } from '../reads/read-request';
 import { dropRequests } from '../resync/resync-answers';
 import { forgetVerify } from '../verify/verify-run';
+import { unackedWritesOf } from './logged-writes';
 import { connectionLost } from './lost-peer-writes';
 import { abandonPeerWrite, IncomingWrite, type ReceivedWrite, setUnackedBits } from './peer-write';
 import { finishEpochs } from './receive-epochs';
@@ -78,7 +80,6 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
 }
 /** Before 8.4.3 a flush comes as a write without data. A barrier has preceded it if any write has completed since the last one. */
 function receiveFlush(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerResult {
-  const { flags } = packet;
   const { device, connection } = peerDevice;
   const { life } = connection.io;
   const epoch = openEpoch(connection);
@@ -87,13 +88,14 @@ function receiveFlush(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerRes
   epoch.active++;
   const finish = (ok: boolean): void => {
     if (life !== connection.io.life) return;
-    const name = !ok ? 'P_NEG_ACK' : flags & DP.SEND_WRITE_ACK ? 'P_WRITE_ACK' : 'P_RECV_ACK';
-    if (!ok || flags & (DP.SEND_WRITE_ACK | DP.SEND_RECEIVE_ACK)) sendAck(peerDevice, name, packet);
+    if (!ok) sendAck(peerDevice, 'P_NEG_ACK', packet);
+    else if (packet.flags & DP.SEND_WRITE_ACK) sendAck(peerDevice, 'P_WRITE_ACK', packet);
+    else if (packet.flags & DP.SEND_RECEIVE_ACK) sendAck(peerDevice, 'P_RECV_ACK', packet);
     epoch.active--;
     finishEpochs(connection);
   };
   if (backing === undefined) finish(false);
-  else flushData(device, backing, (error) => finish(error === 0 || flushUnsupported(error)));
+  else flushData(device, backing, (error) => finish(!flushFailed(error)));
   return 'ok';
 }
 
@@ -103,8 +105,7 @@ function receiveFlush(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerRes
  */
 function refuseLateWrite(connection: Connection): HandlerResult {
   logLine(connection, 'warning', 'A write of a former Primary came too late, connecting again.');
-  connection.resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-  return 'handled-drop';
+  return reconnect(connection);
 }
 function concurrentWrites(peerDevice: PeerDevice, ...writes: SectorRange[]): PeerFault {
   const [local, remote] = writes.map(({ sector, sectors }) => `${sector}s +${sectors * 512}`);
@@ -157,11 +158,10 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
  * kernel module sets the bits for all nodes, and only while the sender is Primary).
  */
 export function setUnackedBitsForTarget(target: PeerDevice): void {
-  for (const connection of target.resource.connections) {
-    if (connection === target.connection) continue;
-    for (const write of connection.io.unacked.all()) write.setBitsFor(target);
-  }
+  for (const write of unackedOfOthers(target)) write.setBitsFor(target);
 }
+const unackedOfOthers = ({ device, connection }: PeerDevice): PeerWrite[] =>
+  unackedWritesOf(device).filter(({ peerDevice }) => peerDevice.connection !== connection);
 
 /**
  * The Primary is demoted, and we are about to report that we are stable. A target that begins its resync after that asks nobody for the
@@ -178,11 +178,8 @@ export function announceUnackedWrites(primary: Connection): void {
 }
 
 /** Our resync from `source` begins. A write that fails gets its peer ack late, and would otherwise remain on this disk alone. */
-export function setUnackedBitsForSource({ resource, device, connection, bitmapSlot }: PeerDevice): void {
-  if (bitmapSlot < 0) return;
-  for (const { io } of resource.connections.filter((other) => other !== connection))
-    for (const { peerDevice, sector, sectors } of io.unacked.all())
-      if (peerDevice.device === device) device.backing?.bitmap.setRange(bitmapSlot, sector, sectors);
+export function setUnackedBitsForSource(source: PeerDevice): void {
+  for (const write of unackedOfOthers(source)) setOutOfSync(source, write);
 }
 
 /** Steps 5 and 7-9 of engine.md 6.1: the streams are gone. */
@@ -215,12 +212,12 @@ function windUp(connection: Connection): void {
   const unacked = io.unacked.all();
   io.unacked.clear();
   for (const write of unacked) abandonPeerWrite(write);
-  for (const { device } of connection.peerDevices) device.io.recentWrites.forget(connection.peerNodeId);
   io.droppedWrites = false;
   io.lastJoin = 0;
   forgetSentDagtag(connection);
   connection.receivedDagtag = false;
   for (const peerDevice of connection.peerDevices) {
+    peerDevice.device.io.recentWrites.forget(connection.peerNodeId);
     peerDevice.io.countPending(-peerDevice.io.repliesOut.size);
     for (const read of peerDevice.io.repliesOut.takeAll()) read.release();
   }

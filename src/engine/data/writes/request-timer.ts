@@ -16,14 +16,13 @@ export function watchRequests(resource: Resource): void {
   if (resource.io.requestTimer === undefined) lookAfter(resource, FIRST_LOOK);
 }
 function lookAfter(resource: Resource, pause: number): void {
-  resource.io.requestTimer = resource.host.ports.scheduler.after(pause, { onTimer: () => look(resource) });
+  resource.io.requestTimer = resource.after(pause, () => look(resource));
 }
 
 function look(resource: Resource): void {
-  const now = resource.host.ports.scheduler.now();
+  const now = resource.time;
   resource.io.requestTimer = undefined;
-  let next = Infinity;
-  for (const connection of resource.connections) next = Math.min(next, lookAtPeer(connection, now));
+  const next = Math.min(...resource.connections.map((connection) => lookAtPeer(connection, now)));
   if (next !== Infinity) lookAfter(resource, Math.max(SHORTEST_PAUSE, next - now));
 }
 
@@ -35,7 +34,6 @@ function lookAtPeer(connection: Connection, now: number): number {
   const write = io.sentWrites.first();
   const read = oldestRead(connection);
   const since = Math.min(write?.submittedAt ?? Infinity, read);
-  if (since === Infinity) return Infinity;
   const earliest = Math.max(since, connection.lastReconnectTime) + limit;
   if (now < earliest) return earliest;
   const settings = `${limit}ms > ko-count (${options.koCount}) * timeout (${options.timeout} * 0.1s)`;
@@ -56,15 +54,13 @@ export function awaitedSince(connection: Connection): number {
   if (isAwaited(connection, write)) return Math.min(read, write.submittedAt);
   return io.sentWrites.isOpen(write.epoch) ? read : Math.min(read, io.barrierSentAt);
 }
-function isAwaited(connection: Connection, write: WriteRequest): boolean {
-  return (write.pendingMask & bitOf(connection.peerNodeId)) !== 0;
-}
-function oldestRead(connection: Connection): number {
-  let oldest = Infinity;
-  for (const read of connection.resource.io.reads.all())
-    if (read.peerDevice?.connection === connection) oldest = Math.min(oldest, read.submittedAt);
-  return oldest;
-}
+const isAwaited = ({ peerNodeId }: Connection, { pendingMask }: WriteRequest): boolean =>
+  (pendingMask & bitOf(peerNodeId)) !== 0;
+const oldestRead = (connection: Connection): number =>
+  connection.resource.io.reads
+    .all()
+    .filter(({ peerDevice }) => peerDevice?.connection === connection)
+    .reduce((oldest, { submittedAt }) => Math.min(oldest, submittedAt), Infinity);
 function giveUp(connection: Connection, text: string): number {
   connection.resource.host.reportPeerFault(peerFault(connection, 'no-answer', text, 'warning'));
   setState(connection, { cstate: ConnectionState.Timeout }, { hard: true, tag: 'timeout' });

@@ -1,6 +1,6 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { isDetached } from '../../facts/data-trust';
+import { isDetached, isStale } from '../../facts/data-trust';
 import { hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
 import { type Connection, type PeerDevice } from '../../model/objects';
@@ -10,18 +10,18 @@ import { bitOf } from '../../node-mask';
 import { announceDagtag } from '../../send/packet-sender';
 import { closeEpochBefore } from '../../send/transfer-log';
 import { settle } from './complete-write';
+import { writesOf } from './logged-writes';
 import { losePart } from './lost-peer-writes';
 import { stableOnPeer } from './peer-verdicts';
-import { resendFrom, noteRepeated } from './retained-data';
+import { isOnOurDisk, noteRepeated, resendFrom } from './retained-data';
 import { sendToPeer } from './submit-write';
 
 /** Resends what the peer has not made durable, except completed writes that are on our disk: those were set out of sync instead. */
 export function resendRequests(connection: Connection): void {
-  const { io } = connection;
-  const bit = bitOf(connection.peerNodeId);
+  const { io, peerNodeId, resource } = connection;
   const afresh = connection.peerDevices.filter(startsAfresh);
   for (const request of io.sentWrites.takeAll()) {
-    const peerDevice = request.device.peerDeviceOf(connection.peerNodeId);
+    const peerDevice = request.device.peerDeviceOf(peerNodeId);
     if (peerDevice === undefined || (request.completed && !request.keeps)) {
       stableOnPeer(connection, request);
     } else if (afresh.includes(peerDevice)) {
@@ -33,15 +33,15 @@ export function resendRequests(connection: Connection): void {
       losePart(connection, request);
       settle(request);
     } else {
-      if (request.stopAwaitingAck(bit)) peerDevice.io.countPending(-1);
+      if (request.stopAwaitingAck(bitOf(peerNodeId))) peerDevice.io.countPending(-1);
       if (request.completed) noteRepeated(request);
       // A sync target may have got the older block since, from the node that returns without the write.
       request.doubt(request.partialMask);
       sendToPeer(peerDevice, request, clearsBits(peerDevice, request));
     }
   }
-  closeEpochBefore(connection, connection.resource.io.epoch);
-  if (connection.io.sentWrites.length > 0) announceDagtag(connection);
+  closeEpochBefore(connection, resource.io.epoch);
+  if (io.sentWrites.length > 0) announceDagtag(connection);
 }
 
 /**
@@ -56,18 +56,15 @@ export function noteAttachedDisk({ peerDevice, old, new: now }: PeerDeviceChange
   const { device, peerNodeId } = peerDevice;
   if (!isDetached(old.pdsk) || isDetached(now.pdsk)) return;
   peerDevice.session.attachedAt = device.resource.dagtag;
-  for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device && (request.barrierMask & bitOf(peerNodeId)) === 0)
-      request.doubt(bitOf(peerNodeId));
+  for (const request of writesOf(device))
+    if ((request.barrierMask & bitOf(peerNodeId)) === 0) request.doubt(bitOf(peerNodeId));
 }
 
 /** A disk that has taken writes as UpToDate is about to be resynced, perhaps by a node that has not got them yet. */
 export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): void {
   const { device, peerNodeId } = peerDevice;
-  const isTarget = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Outdated;
-  if (old.pdsk !== DiskState.UpToDate || !isTarget || device.peerDevices.length < 2) return;
-  for (let request = device.resource.io.logHead; request; request = request.next)
-    if (request.device === device) request.noteSyncTarget(bitOf(peerNodeId));
+  if (old.pdsk !== DiskState.UpToDate || !isStale(now.pdsk) || device.peerDevices.length < 2) return;
+  for (const request of writesOf(device)) request.noteSyncTarget(bitOf(peerNodeId));
 }
 
 /** Nothing is resent to a disk with another UUID: a diskless node starts no resync, and no node would set the write's bit. */
@@ -81,9 +78,8 @@ const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
  * On connection loss the peer set bits for writes that it had received but not written. The resent write makes both disks equal there, so
  * it clears these bits: a resync would make the peer Inconsistent needlessly.
  */
-const clearsBits = ({ device, now, uuids }: PeerDevice, request: WriteRequest): boolean =>
-  (uuids?.dirtyBits ?? 0) > 0 &&
+const clearsBits = ({ device, now, peerBits }: PeerDevice, request: WriteRequest): boolean =>
+  peerBits > 0 &&
   now.repl === ReplicationState.Established &&
-  device.now.disk === DiskState.UpToDate &&
-  request.backing === device.backing &&
-  request.localOk;
+  isOnOurDisk(request) &&
+  request.backing === device.backing;

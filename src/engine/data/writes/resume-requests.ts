@@ -22,7 +22,7 @@ import { reviewHeldForUuid } from './retained-data';
 
 /** Waiting requests are looked at again; retained writes are resent or given up. */
 export function stateCommitted(change: StateChange): void {
-  const { Off, WFBitMapT } = ReplicationState;
+  const { Off, Established, WFBitMapT } = ReplicationState;
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
   change.devices.forEach(stopWaitingForWrites);
@@ -37,7 +37,7 @@ export function stateCommitted(change: StateChange): void {
       // Not for a connect, which commits some time after the comparison: there the compared UUID counts.
       if (after.repl === WFBitMapT && before.repl !== WFBitMapT && before.repl !== Off)
         noteHandshakeUuid(peerDevice);
-      if (isBitmapExchange(before.repl) && after.repl <= ReplicationState.Established) {
+      if (isBitmapExchange(before.repl) && after.repl <= Established) {
         // The bitmap exchange was aborted (a disk was lost): the next one starts from the beginning.
         peerDevice.session.peerBitmap.endTransfer();
         peerDevice.session.peerBitmap.awaitNext();
@@ -73,11 +73,10 @@ function goOn(device: Device): void {
     else startWrite(request);
 }
 export function goOnSoon(device: Device): void {
-  const run = (): void => {
+  device.resource.soon(() => {
     goOn(device);
     lookAtFlushes(device.resource);
-  };
-  device.resource.host.ports.scheduler.soon({ run });
+  });
 }
 
 export function newCurrentUuidSettled(device: Device): void {

@@ -6,20 +6,22 @@
  * `io.retained` holds the last completed writes, in order and without a gap. Only its oldest are dropped, and a write is resent with all
  * that follow it. So no resent write can undo a later one.
  */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { giveBack } from '../../disk/buffer-pool';
+import { hasPrimaryPeer } from '../../facts/derived';
 import { awaitsLossOfDisk, isElsewhere } from '../../facts/unflushed-writes';
 import { APP_WRITES } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
+import { isWithheld } from './confirm-uuid';
 import { noteCachedWrite, noteDroppedWrite } from './own-cache';
 
 /** Bytes that a resource retains. Further writes complete only when they are durable. */
 const MOST_RETAINED = 32 << 20;
 
-const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
+export const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
   localOk && device.now.disk === DiskState.UpToDate;
 
 /**
@@ -29,7 +31,7 @@ const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
 export function mayNotBeRetained(request: WriteRequest): boolean {
   const { barrierMask, repeats, device } = request;
   if (barrierMask === 0 || repeats || isOnOurDisk(request)) return false;
-  return isTooMuch(request) || device.resource.connections.some(({ now }) => now.peerRole === Role.Primary);
+  return isTooMuch(request) || hasPrimaryPeer(device.resource);
 }
 
 const isTooMuch = ({ data, device }: WriteRequest): boolean =>
@@ -59,7 +61,7 @@ function dropOldest({ io, resource }: Device, count: number): void {
     resource.io.retainedBytes -= request.data.length;
     // The buffer of a resent write is not pooled: the network may still be reading it.
     if (request.repeats) continue;
-    if (request.data.length > 0) giveBack(request.data);
+    giveBack(request.data);
     request.dropData();
   }
 }
@@ -69,11 +71,11 @@ const isDurable = ({ completed, barrierMask }: WriteRequest): boolean => complet
 
 /** A disk has dropped out. Until the others have stored a newer UUID, it is wrongly treated as having their writes. */
 const awaitsNewUuid = (device: Device): boolean =>
-  device.resource.now.role === Role.Primary &&
+  device.resource.isPrimary &&
   device.now.disk !== DiskState.UpToDate &&
   (device.newUuid.isNeeded ||
     device.newUuid.isBeingCreated ||
-    device.io.unconfirmedUuid !== undefined ||
+    isWithheld(device) ||
     awaitsLossOfDisk(device));
 
 /** Drops the writes that need never be resent, and lets new requests run when the resent ones are durable. */

@@ -2,7 +2,7 @@
  * While I/O is suspended, a Primary retains the writes that a lost peer has not made durable, to resend them when it returns (engine.md
  * 10.6). If they must not be resent or would block a resync, they leave the transfer log early, and restart when I/O resumes.
  */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isConnected, isSync } from '../../facts/derived';
 import { type Connection, type Resource } from '../../model/objects';
 import { completionWithheld } from './complete-write';
@@ -11,8 +11,7 @@ import { loseRequests, writeAgain } from './lost-peer-writes';
 /** After every change of state, and after the cleanup of a connection. */
 export function reviewRetainedWrites(resource: Resource): void {
   if (!resource.isSuspended || resource.io.logHead === undefined) return;
-  const areToFail =
-    resource.now.role !== Role.Primary || resource.devices.every(({ admission }) => admission === 'fails');
+  const areToFail = !resource.isPrimary || resource.devices.every(({ admission }) => admission === 'fails');
   if (areToFail || holdUpResync(resource)) restartAllWrites(resource);
 }
 

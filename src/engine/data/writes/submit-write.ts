@@ -18,7 +18,7 @@ import {
 } from '../../send/transfer-log';
 import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { watchCongestion } from '../congestion/detect-congestion';
-import { handleDiskError } from '../disk/disk-errors';
+import { handleWriteError } from '../disk/disk-errors';
 import { writeLocally } from '../disk/local-write';
 import { settle } from './complete-write';
 import { isWithheld } from './confirm-uuid';
@@ -109,7 +109,7 @@ export function localDone(request: WriteRequest, error: ErrnoCode): void {
   if (!request.localOk) {
     device.io.countLostWrite();
     backing?.setInAllSlots(request.sector, request.sectors);
-    handleDiskError(device, 'drbd_request_endio', request.fua ? 'meta-data' : 'data');
+    handleWriteError(device, 'drbd_request_endio', request);
   }
   backing?.release();
   settle(request);

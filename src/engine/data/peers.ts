@@ -1,0 +1,24 @@
+/** What several parts of the data path ask about a peer, or record for it. */
+import { DiskState } from '../../control/contract/states';
+import { isConnected } from '../facts/derived';
+import { type Connection, type PeerDevice, type Resource } from '../model/objects';
+import { type SectorRange } from '../model/sector-range';
+import { bitOf } from '../node-mask';
+
+/** Node ids as bits, as in the masks of a write. */
+export const bitsOf = (peers: readonly { readonly peerNodeId: number }[]): number =>
+  peers.reduce((mask, { peerNodeId }) => mask | bitOf(peerNodeId), 0);
+
+export const connectedNodes = ({ connections }: Resource): number => bitsOf(connections.filter(isConnected));
+
+export const isConnectedUpToDate = ({ now, connection }: PeerDevice): boolean =>
+  now.pdsk === DiskState.UpToDate && isConnected(connection);
+
+/** A write up to this position was sent to the peer, and is not durable there yet. */
+export const hasUnflushedUpTo = ({ io }: Connection, dagtag: number): boolean =>
+  (io.sentWrites.first()?.dagtag ?? Infinity) <= dagtag;
+
+/** Does nothing without a disk, or if the peer has no bitmap slot. */
+export function setOutOfSync({ device, bitmapSlot }: PeerDevice, { sector, sectors }: SectorRange): void {
+  device.backing?.bitmap.setRange(bitmapSlot, sector, sectors);
+}

@@ -1,0 +1,24 @@
+/** Searches of the transfer log, and of the peers' writes that await their peer ack. Too slow for the path of every request. */
+import { type PeerWrite } from '../../model/io-state';
+import { type Device, type Resource } from '../../model/objects';
+import { type WriteRequest } from '../../model/write-request';
+
+export function someWrite({ io }: Resource, holds: (request: WriteRequest) => boolean): boolean {
+  for (let request = io.logHead; request; request = request.next) if (holds(request)) return true;
+  return false;
+}
+export const hasWritesInLog = (device: Device): boolean =>
+  someWrite(device.resource, (request) => request.device === device);
+
+/** A copy, oldest first. */
+export function writesOf(device: Device): WriteRequest[] {
+  const writes: WriteRequest[] = [];
+  for (let request = device.resource.io.logHead; request; request = request.next)
+    if (request.device === device) writes.push(request);
+  return writes;
+}
+
+export const unackedWritesOf = (device: Device): PeerWrite[] =>
+  device.resource.connections
+    .flatMap(({ io }) => io.unacked.all())
+    .filter(({ peerDevice }) => peerDevice.device === device);
