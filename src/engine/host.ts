@@ -24,6 +24,9 @@ import { resourceSnapshot } from './notify/snapshot';
 import { type EnginePorts, type TimerHandle } from './ports';
 import { VolumeCopies } from './volume-copies';
 
+/** One resource, by its name or one of its minors; undefined: all, in the order of their creation. */
+type Scope = string | { readonly minor: number } | undefined;
+
 export class Host implements HostState {
   readonly resources = new Map<string, Resource>();
   readonly minors = new Map<number, Device>();
@@ -40,17 +43,17 @@ export class Host implements HostState {
     readonly actions: Actions,
   ) {}
 
-  /** State of one resource, by name or by a minor of it, or of all in the order of their creation. */
-  snapshots(scope?: string | { readonly minor: number }): ResourceSnapshot[] {
-    if (scope === undefined) return [...this.resources.values()].map(resourceSnapshot);
+  snapshots(scope?: Scope): ResourceSnapshot[] {
+    return this.resourcesIn(scope).map(resourceSnapshot);
+  }
+  facts(name?: string): ResourceFacts[] {
+    return this.resourcesIn(name).map(resourceFacts);
+  }
+  private resourcesIn(scope: Scope): Resource[] {
+    if (scope === undefined) return [...this.resources.values()];
     const resource =
       typeof scope === 'string' ? this.resources.get(scope) : this.minors.get(scope.minor)?.resource;
-    return resource === undefined ? [] : [resourceSnapshot(resource)];
-  }
-  /** Of one resource, or of all. */
-  facts(name?: string): ResourceFacts[] {
-    const resources = name === undefined ? [...this.resources.values()] : [this.resources.get(name)];
-    return resources.flatMap((resource) => (resource === undefined ? [] : [resourceFacts(resource)]));
+    return resource === undefined ? [] : [resource];
   }
   openers(): DeviceOpener[] {
     return [...this.minors.values()].flatMap(deviceOpeners);

@@ -5,6 +5,7 @@ export const NO_NODES: NodeMask = 0n;
 export const ALL_NODES: NodeMask = 0xffff_ffff_ffff_ffffn;
 /** Node ids are 0..31. */
 export const MAX_NODES = 32;
+export const isInvalidNodeId = (node: number): boolean => node < 0 || node >= MAX_NODES;
 
 export const nodeBit = (node: number): NodeMask => 1n << BigInt(node);
 export const hasNode = (mask: NodeMask, node: number): boolean => ((mask >> BigInt(node)) & 1n) === 1n;

@@ -59,3 +59,7 @@ export type DeviceOptions = Effective<typeof deviceDefaults>;
 export type PeerDeviceOptions = Effective<typeof peerDeviceDefaults>;
 
 export const configuredOptions = (options: ResourceOptions): ResourceOptions => options.configured ?? options;
+
+/** The `base` for the options of a request; undefined: the defaults. */
+export const keptOptions = <T>(request: { readonly setDefaults: boolean }, present: T): T | undefined =>
+  request.setDefaults ? undefined : present;

@@ -1,5 +1,6 @@
 /** The entry point for a scrub: the disks of one volume on all connected nodes, by the names of their hosts. Ranges are bytes. */
 import { DiskState, Role } from '../control/contract/states';
+import { allOfSome } from './all-of-some';
 import { type ExportedDevice } from './application-io';
 import { knowsBadBlocks } from './data/reads/ask-peer';
 import {
@@ -15,6 +16,7 @@ import {
 } from './data/reads/copies';
 import { handleReadError } from './data/reads/read-errors';
 import { takesPieces } from './data/verify/verify-source';
+import { type BackingDevice } from './disk/backing-device';
 import { giveBack, pooledMemory } from './disk/buffer-pool';
 import {
   isConnected,
@@ -175,24 +177,23 @@ export class VolumeCopies {
       ask(nameOf(peer), digestOf(peer) === algorithm, (into, then) =>
         readPeerCopy(peer, inSectors(range), into, then),
       );
-    if (upToDateBacking(device)) ask(this.ownName, false, (into, then) => this.readOwn(range, into, then));
+    const own = upToDateBacking(device);
+    if (own) ask(this.ownName, false, (into, then) => this.readOwn(own, range, into, then));
   }
   readWhole(range: Range, done: (copies: Copies) => void): void {
     const copies = new Map<string, Uint8Array | undefined>();
-    const hasOwn = upToDateBacking(this.device) !== undefined;
-    let left = hasOwn ? 2 : 1;
+    const own = upToDateBacking(this.device);
+    let left = own ? 2 : 1;
     const take = (more: Iterable<readonly [string, Uint8Array | undefined]>): void => {
       for (const [host, bytes] of more) copies.set(host, bytes);
       if (--left === 0) done(copies);
     };
-    if (hasOwn) this.readOwn(range, new Uint8Array(range.length), (bytes) => take([[this.ownName, bytes]]));
+    if (own) this.readOwn(own, range, new Uint8Array(range.length), (bytes) => take([[this.ownName, bytes]]));
     readPeerCopies(this.device, inSectors(range), upToDatePeers, (theirs) =>
       take([...theirs].map(([peer, bytes]) => [nameOf(peer), bytes])),
     );
   }
-  private readOwn(range: Range, into: Uint8Array, done: CopyDone): void {
-    const { backing } = this.device;
-    if (backing === undefined) return done(undefined);
+  private readOwn(backing: BackingDevice, range: Range, into: Uint8Array, done: CopyDone): void {
     readOwnCopy(backing, range.offset / 512, into, (bytes) => {
       if (bytes === undefined) handleReadError(this.device, backing, inSectors(range));
       done(bytes);
@@ -201,7 +202,7 @@ export class VolumeCopies {
   /** The end of the hole that all UpToDate disks have from `offset` on. `done` is called at once if a peer cannot be asked. */
   findData(offset: number, done: (found: number) => void): void {
     const [peers, backing] = [upToDatePeers(this.device), upToDateBacking(this.device)];
-    if (peers.length === 0 || !peers.every(knowsBadBlocks)) return done(offset);
+    if (!allOfSome(peers, knowsBadBlocks)) return done(offset);
     const found: number[] = [];
     const take = (at: number): void => {
       if (found.push(at) === peers.length + (backing ? 1 : 0)) done(Math.max(offset, Math.min(...found)));

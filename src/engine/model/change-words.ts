@@ -63,13 +63,10 @@ export function describeChange(initiator: number, target: number, change: Change
 }
 
 /** Converts numbers from the wire to enumerations. A value that no kernel module sends becomes a harmless default. */
-const roles: readonly Role[] = Object.values(Role);
-const disks: readonly DiskState[] = Object.values(DiskState);
-const replications: readonly ReplicationState[] = Object.values(ReplicationState);
-
-export const asRole = (value: number | undefined): Role =>
-  roles.find((role) => role === value) ?? Role.Unknown;
-export const asDiskState = (value: number | undefined): DiskState =>
-  disks.find((disk) => disk === value) ?? DiskState.DUnknown;
-export const asReplicationState = (value: number | undefined): ReplicationState =>
-  replications.find((state) => state === value) ?? ReplicationState.Off;
+function converter<State extends number>(table: Readonly<Record<string, State>>, fallback: State) {
+  const states = Object.values(table);
+  return (value: number | undefined): State => states.find((state) => state === value) ?? fallback;
+}
+export const asRole = converter<Role>(Role, Role.Unknown);
+export const asDiskState = converter<DiskState>(DiskState, DiskState.DUnknown);
+export const asReplicationState = converter<ReplicationState>(ReplicationState, ReplicationState.Off);

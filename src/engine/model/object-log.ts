@@ -37,5 +37,4 @@ export function logLine(object: LoggedObject, level: LogLevel, text: string): vo
 
 export const hex = (value: bigint): string => value.toString(16).toUpperCase();
 /** A UUID as log lines print it: 16 upper-case hexadecimal digits. */
-export const hex16 = (value: bigint): string =>
-  BigInt.asUintN(64, value).toString(16).toUpperCase().padStart(16, '0');
+export const hex16 = (value: bigint): string => hex(BigInt.asUintN(64, value)).padStart(16, '0');

@@ -38,6 +38,9 @@ export interface RateDecision {
 }
 const TICK = 100;
 
+/** Sectors that `c-max-rate` allows in one tick. */
+const mostPerTick = (maxRate: number): number => (maxRate > 0 ? (maxRate * 2 * TICK) / 1000 : Infinity);
+
 export const emptyPlan = (settings: RateSettings): RatePlan => ({
   slots: new Array<number>(settings.planAhead).fill(0),
   total: 0,
@@ -61,9 +64,7 @@ export function decideRate(settings: RateSettings, before: RatePlan, input: Rate
   const now = slots.shift() ?? 0;
   slots.push(0);
   const total = plan.total + each * settings.planAhead - now;
-  let request = Math.max(0, arrived + now);
-  if (settings.maxRate > 0) request = Math.min(request, Math.floor((settings.maxRate * 2 * TICK) / 1000));
-  request = Math.min(request, room);
+  const request = Math.min(Math.max(0, arrived + now), Math.floor(mostPerTick(settings.maxRate)), room);
   return {
     request: wholeBlocks(request),
     plan: { slots, total, started: true },
@@ -73,8 +74,7 @@ export function decideRate(settings: RateSettings, before: RatePlan, input: Rate
 
 function fillWindow(settings: RateSettings, plan: RatePlan, input: RateInput, window: number): RateDecision {
   const room = Math.min(Math.max(window, settings.fillTarget), settings.maxBuffers * 8) - input.inFlight;
-  const allowed = settings.maxRate > 0 ? (settings.maxRate * 2 * TICK) / 1000 : Infinity;
-  const request = wholeBlocks(Math.max(0, Math.min(room, allowed)));
+  const request = wholeBlocks(Math.max(0, Math.min(room, mostPerTick(settings.maxRate))));
   return { request, plan, wantedRate: Math.floor((request * 0.5 * 1000) / Math.max(input.elapsed, 1)) };
 }
 
@@ -90,8 +90,7 @@ const LEAST = 2048;
 /** The sectors to request when nothing is in flight. After a burst the plan may want nothing for a while, but waiting then helps nobody. */
 export function leastRequest({ planAhead, maxRate, fillTarget, maxBuffers }: RateSettings): number {
   if (planAhead === 0) return 0;
-  const limits = [LEAST, maxBuffers * 8];
-  if (maxRate > 0) limits.push((maxRate * 2 * TICK) / 1000);
+  const limits = [LEAST, maxBuffers * 8, mostPerTick(maxRate)];
   if (fillTarget > 0) limits.push(fillTarget);
   return Math.floor(Math.min(...limits) / 8) * 8;
 }
@@ -108,7 +107,6 @@ const [LEAST_WINDOW, MARGIN] = [256, 100];
  * How much resync data may be in flight on a slow link. The rate controller either leaves a long link half idle or fills its queue for
  * seconds, so that pings and writes wait. Twice what the link carries in a round trip keeps it busy, and lets the window grow.
  */
-
 export class LinkWindow {
   sectors = LEAST_WINDOW;
   private roundTrip = Infinity;

@@ -27,10 +27,12 @@ export function noteDivergence(peerDevice: PeerDevice, kind: 'split-brain' | 'un
   noteRefusal(peerDevice.connection, { kind, volume: peerDevice.device.vnr, peerUuid });
 }
 
+export const hasDiverged = ({ refusal }: Connection): boolean =>
+  refusal?.kind === 'split-brain' || refusal?.kind === 'unrelated-data';
+
 /** `connect` tries again, perhaps with other settings. That cannot repair a split brain or unrelated data, so those reasons stay. */
 export function forgetRefusalOnConnect(connection: Connection): void {
-  const kind = connection.refusal?.kind;
-  if (kind !== 'split-brain' && kind !== 'unrelated-data') connection.refusal = undefined;
+  if (!hasDiverged(connection)) connection.refusal = undefined;
 }
 export function forgetRefusal(on: Connection | Device): void {
   on.refusal = undefined;

@@ -21,9 +21,9 @@ export class SentReplies<Read extends { readonly sector: number; readonly sector
   }
   /** Removes and returns the oldest reply for the range, which has been acknowledged. */
   take(sector: number, sectors: number): Read | undefined {
-    const sent = this.bySector.get(sector);
-    const at = sent?.findIndex((read) => read.sectors === sectors) ?? -1;
-    if (sent === undefined || at < 0) return undefined;
+    const sent = this.bySector.get(sector) ?? [];
+    const at = sent.findIndex((read) => read.sectors === sectors);
+    if (at < 0) return undefined;
     const [read] = sent.splice(at, 1);
     if (sent.length === 0) this.bySector.delete(sector);
     this.size--;

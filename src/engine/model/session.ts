@@ -17,7 +17,6 @@ export interface CreatedUuid {
 export interface StagedPeerState {
   repl: ReplicationState;
   pdsk: DiskState;
-
   resyncSuspPeer: boolean;
   peerRole: Role;
 }

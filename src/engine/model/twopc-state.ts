@@ -72,10 +72,10 @@ export class ResourceTwopc {
     return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === kind);
   }
 
-  /** `remote` is given if another node coordinates the transaction. */
+  /** `remote` is given if another node coordinates the transaction. Ours begins only while there is no remote one. */
   notePrepared(among: NodeMask, remote?: RemoteTransaction): void {
     this.preparedAmong = among;
-    if (remote !== undefined) this.remote = remote;
+    this.remote = remote;
   }
   remoteEnded(): void {
     this.remote = undefined;
@@ -161,10 +161,10 @@ export class RemoteTransaction {
   /** All nodes downstream have replied, our votes are stored, and for a connect to us the handshake is finished. */
   get ready(): boolean {
     if (this.own === 'pending' || this.resource.devices.some(({ vote }) => vote.isStoring)) return false;
-    if (this.own === 'retry' || anyVote(this.votes, 'retry')) return true;
+    if (this.hasVote('retry')) return true;
     const { handshake } = this;
     if (handshake !== undefined && this.own === 'yes') {
-      if (handshake === 'retry' || handshake === 'disconnect' || anyVote(this.votes, 'no')) return true;
+      if (this.verdict !== 'P_TWOPC_YES') return true;
       if (handshake === 'pending') return false;
     }
     return !anyVote(this.votes, 'pending');
@@ -174,10 +174,11 @@ export class RemoteTransaction {
   }
 
   get verdict(): ReplyType {
-    if (this.own === 'retry' || anyVote(this.votes, 'retry') || this.handshake === 'retry')
-      return 'P_TWOPC_RETRY';
-    const isRefused = this.own === 'no' || anyVote(this.votes, 'no') || this.handshake === 'disconnect';
-    return isRefused ? 'P_TWOPC_NO' : 'P_TWOPC_YES';
+    if (this.hasVote('retry') || this.handshake === 'retry') return 'P_TWOPC_RETRY';
+    return this.hasVote('no') || this.handshake === 'disconnect' ? 'P_TWOPC_NO' : 'P_TWOPC_YES';
+  }
+  private hasVote(vote: Vote): boolean {
+    return this.own === vote || anyVote(this.votes, vote);
   }
 }
 

@@ -92,7 +92,8 @@ export class MovableTimer implements TimerWaiter {
   }
   onTimer(): void {
     const left = this.due - this.resource.time;
-    this.handle = left > 0 ? this.resource.host.ports.scheduler.after(left, this) : undefined;
-    if (left <= 0) this.fire(this.resource);
+    this.handle = undefined;
+    if (left > 0) this.handle = this.resource.host.ports.scheduler.after(left, this);
+    else this.fire(this.resource);
   }
 }
