@@ -1,5 +1,5 @@
 /** Answers to control requests and the look-ups that refuse unknown objects (engine.md 2.8). */
-import { ErrorCode } from '../../control/contract/codes';
+import { ErrorCode, isSuccess } from '../../control/contract/codes';
 import { type ControlReply } from '../../control/contract/requests';
 import {
   type Connection,
@@ -8,12 +8,14 @@ import {
   type PeerDevice,
   type Resource,
 } from '../model/objects';
-import { MAX_NODES } from '../node-mask';
+import { isInvalidNodeId } from '../node-mask';
 
 export type Answer = (reply: ControlReply) => void;
 
 export const OK: ControlReply = { code: ErrorCode.NoError, infoTexts: [] };
 export const refuse = (code: number, ...infoTexts: string[]): ControlReply => ({ code, infoTexts });
+export const okOrRefuse = (code: number, ...infoTexts: string[]): ControlReply =>
+  isSuccess(code) ? OK : refuse(code, ...infoTexts);
 
 export const invalid = (info: string): ControlReply => refuse(ErrorCode.InvalidRequest, info);
 export const refuseWith = ({ code, info }: { code: number; info?: string | undefined }): ControlReply =>
@@ -29,7 +31,7 @@ export const findMinor = (host: HostState, { minor }: { readonly minor: number }
   host.minors.get(minor) ?? refuse(ErrorCode.MinorInvalid, 'unknown minor');
 
 export function peerNodeIdRefusal({ nodeId }: Resource, peerNodeId: number): ControlReply | undefined {
-  if (peerNodeId < 0 || peerNodeId >= MAX_NODES) return invalid('peer node id out of range');
+  if (isInvalidNodeId(peerNodeId)) return invalid('peer node id out of range');
   return peerNodeId === nodeId ? invalid('peer node id cannot be my own node id') : undefined;
 }
 

@@ -23,6 +23,7 @@ import { committedDevice } from '../model/state-change';
 import { wakeStateWaiters, whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
 import { diskOptions } from '../options';
+import { type ErrnoCode } from '../ports';
 import { forgetFormerConnections } from '../reactions/finish-link';
 import { adoptDagtag } from '../send/transfer-log';
 import { setSize } from '../size/persist-size';
@@ -36,6 +37,7 @@ import { pushHistory, setCurrentUuid } from '../uuid/stored-uuids';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
 import { type Answer, OK, refuse, refuseWith } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
+import { isAttaching } from './stored-result';
 import { tellUnusedDisk } from './unused-disk';
 
 export function attach(device: Device, request: AttachOrder, tell: Answer): void {
@@ -101,7 +103,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   recomputeWriteOrdering(resource);
   const size = determineSize(device, false, sizeOfPeers(device));
   const stored = backing.superblock.effectiveSize;
-  if (stored > 0 && size < stored && backing.superblock.flags & DeviceFlag.CONSISTENT) {
+  if (size < stored && backing.superblock.flags & DeviceFlag.CONSISTENT) {
     const info =
       `To-be-attached device has last effective > current size, and is consistent\n` +
       `(${stored} > ${size} sectors). Refusing to attach.`;
@@ -115,16 +117,17 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   }
   // Fresh meta-data with the UUID of a device that is in use need no out-of-sync bits up to that device's size.
   const known = stored > 0 ? stored : device.size;
-  const loaded = (error: number): void => {
-    if (error !== 0 || backing.leaving) return giveUp(ErrorCode.MetaIo);
+  const ifUsable = (step: () => void) => (error: ErrnoCode) =>
+    error !== 0 || backing.leaving ? giveUp(ErrorCode.MetaIo) : step();
+  const recovered = ifUsable(() => {
+    doubtUnsyncedBlocks(device, backing);
+    negotiate(device, backing, tellUnusedDisk(device, backing, answer));
+  });
+  const loaded = ifUsable(() => {
     growBitmap(device, backing, known, size);
     if (setSize(device, size)) resource.host.deviceResized(device);
-    afterRecovery(device, backing, (failed) => {
-      if (failed || backing.leaving) return giveUp(ErrorCode.MetaIo);
-      doubtUnsyncedBlocks(device, backing);
-      negotiate(device, tellUnusedDisk(device, backing, answer));
-    });
-  };
+    afterRecovery(device, backing, recovered);
+  });
   backing.loadBitmap(known > 0 ? Math.min(known, size) : size, loaded);
 }
 
@@ -230,7 +233,7 @@ function doubtUnsyncedBlocks(device: Device, backing: BackingDevice): void {
  * Sets the bits that a crash or a FULL_SYNC flag requires before the disk may be used (engine.md 9.1). The flag is cleared in the meta-data
  * only after those bits are stored.
  */
-function afterRecovery(device: Device, backing: BackingDevice, next: (failed: boolean) => void): void {
+function afterRecovery(device: Device, backing: BackingDevice, next: (error: ErrnoCode) => void): void {
   const { superblock } = backing;
   const { flags, peers, nodeId } = superblock;
   // A Secondary's bits for a third node were only in memory, too.
@@ -248,49 +251,47 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (failed: bo
     if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
   }
   trySuspendActivityLog(device);
-  if (demanded.length === 0) return next(false);
+  if (demanded.length === 0) return next(0);
   backing.bitmapWriter.writeDirty((error) => {
-    if (error !== 0) return next(true);
+    if (error !== 0) return next(error);
     for (const { peerNodeId } of demanded) slotOf(superblock, peerNodeId).flags &= ~PeerFlag.FULL_SYNC;
     backing.markDirty();
-    next(false);
+    next(0);
   });
 }
 const demandsFullSync = ({ flags }: PeerSlot09): boolean => (flags & PeerFlag.FULL_SYNC) !== 0;
 
-function negotiate(device: Device, answer: Answer): void {
+function negotiate(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
-  const wasPrimary = ((device.backing?.superblock.flags ?? 0) & DeviceFlag.CRASHED_PRIMARY) !== 0;
+  const wasPrimary = (backing.superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
   // One disk of a volume negotiates at a time.
   const mayNegotiate = (): boolean =>
     device.now.disk !== DiskState.Attaching ||
     device.peerDevices.every(({ now }) => now.pdsk !== DiskState.Negotiating);
   changeClusterWide(resource, diskChange(device, DiskState.Negotiating, 'attach'), (code, infoTexts) => {
     if (code === StateCode.InTransientState && !mayNegotiate())
-      return whenState(resource, mayNegotiate, () => negotiate(device, answer));
+      return whenState(resource, mayNegotiate, () => negotiate(device, backing, answer));
     endAttach(device, 'asked-peers');
-    const { backing } = device;
-    if (!isSuccess(code) && backing !== undefined) {
+    if (device.backing === undefined) return whenNegotiated(device, answer);
+    if (!isSuccess(code)) {
       const info =
         code === StateCode.RefusedByPeer
           ? 'Probably this node is marked as intentional diskless on a peer'
           : infoTexts[0];
       return abandon(device, backing, refuseWith({ code, info }), answer);
     }
-    if (wasPrimary && backing !== undefined) reviewCrash(device, backing);
+    if (wasPrimary) reviewCrash(device, backing);
     whenNegotiated(device, answer);
   });
 }
 
 function whenNegotiated(device: Device, answer: Answer): void {
   const { resource, now } = device;
-  const { Attaching, Negotiating, Detaching } = DiskState;
-  const isDecided = (): boolean =>
-    now.disk !== Attaching && now.disk !== Negotiating && now.disk !== Detaching;
+  const isDecided = (): boolean => !isAttaching(device) && now.disk !== DiskState.Detaching;
   whenState(resource, isDecided, () => {
     const { disk } = now;
     afterDeferred(resource, () => {
-      if (disk > Negotiating) {
+      if (disk > DiskState.Negotiating) {
         device.options = { ...device.options, intentionalDiskless: false };
         return answer(OK);
       }

@@ -4,7 +4,7 @@ import { type ControlReply } from '../../control/contract/requests';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { lookUpBitmapSlot } from '../model/device-disk';
 import { slotOf, unusedBitmapIndex } from '../model/meta-data';
-import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type Device, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { countFromDayZero } from '../uuid/day-zero';
 import { invalid, refuse } from './answer';
@@ -16,13 +16,13 @@ export const STILL_ATTACHING = refuse(StateCode.InTransientState, 'A disk is sti
 export const goesWithoutBitmap = ({ diskOptions, resource }: Device): boolean =>
   diskOptions?.bitmap === false && resource.connections.length === 0;
 
-/** Every configured peer that wants a bitmap gets a slot, kept or new; or only `one` of them. */
-export function allocateBitmapSlots(device: Device, one?: PeerDevice): ControlReply | undefined {
+/** Each of the `peers` that wants a bitmap keeps its slot, or gets a new one. */
+export function allocateBitmapSlots(device: Device, peers = device.peerDevices): ControlReply | undefined {
   const { backing } = device;
   if (backing === undefined) return undefined;
   const { superblock } = backing;
   const used = new Set(superblock.peers.map((slot) => slot.bitmapIndex).filter((index) => index >= 0));
-  const wanting = (one ? [one] : device.peerDevices).filter(wantsBitmap).reverse();
+  const wanting = peers.filter(wantsBitmap).reverse();
   const missing = wanting.filter((peer) => backing.slotOf(peer.peerNodeId) < 0);
   const available = superblock.bmMaxPeers - used.size;
   if (missing.length > available) {

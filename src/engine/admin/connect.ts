@@ -1,5 +1,5 @@
 /** `connect`, which may follow a `disconnect` that has returned but not reached StandAlone: a handler or a peer may be slow. */
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
+import { ErrorCode } from '../../control/contract/codes';
 import { type Connect } from '../../control/contract/requests';
 import { ConnectionState } from '../../control/contract/states';
 import { takeConnectOptions } from '../model/connect-options';
@@ -7,7 +7,7 @@ import { type Connection } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';
 import { type WaiterHandle, whenStateChanges } from '../model/waiters';
 import { afterDeferred, setState } from '../state/transaction';
-import { type Answer, invalid, OK, refuse } from './answer';
+import { type Answer, invalid, OK, okOrRefuse, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 
 /** Milliseconds after which the request is answered; the connection is made in any case. The tools wait five seconds. */
@@ -43,20 +43,16 @@ export function connectWhenAlone(connection: Connection, request: Connect, answe
 function connect(connection: Connection, request: Connect, answer: Answer): void {
   const { resource } = connection;
   if (connection.now.cstate !== ConnectionState.StandAlone) return answer(refuse(ErrorCode.NetConfigured));
-  if (connection.paths.length === 0) {
-    return answer(invalid('connection endpoint(s) missing'));
-  }
-  if (request.discardMyData && resource.isPrimary) {
-    return answer(refuse(ErrorCode.DiscardImpossible));
-  }
+  if (connection.paths.length === 0) return answer(invalid('connection endpoint(s) missing'));
+  if (request.discardMyData && resource.isPrimary) return answer(refuse(ErrorCode.DiscardImpossible));
   for (const peerDevice of connection.peerDevices) {
     // Peers that were added after the attach have no slot yet.
-    const failure = allocateBitmapSlots(peerDevice.device, peerDevice);
+    const failure = allocateBitmapSlots(peerDevice.device, [peerDevice]);
     if (failure !== undefined) return answer(failure);
   }
   forgetRefusalOnConnect(connection);
   takeConnectOptions(connection, request);
   const options = { tag: 'connect', verbose: true };
   const code = setState(connection, { cstate: ConnectionState.Unconnected }, options);
-  afterDeferred(resource, () => answer(isSuccess(code) ? OK : refuse(code)));
+  afterDeferred(resource, () => answer(okOrRefuse(code)));
 }

@@ -21,12 +21,12 @@ export interface DisconnectOptions {
   readonly force: boolean;
   /** The Secondary side becomes Outdated even without fencing or quorum, and the caller holds back this host's I/O. */
   readonly forReload?: boolean;
-  readonly forDeletion?: boolean;
+  /** Milliseconds that a successful disconnect waits for StandAlone. */
+  readonly patience?: number;
   readonly tag: string;
 }
-/** Milliseconds that a successful disconnect waits for StandAlone. */
 const STAND_ALONE_PATIENCE = 1000;
-/** The same for `del-peer`, which cannot delete the connection before it is StandAlone. */
+/** `del-peer` cannot delete the connection before it is StandAlone. */
 const DELETION_PATIENCE = 60_000;
 /** Milliseconds that a Primary waits for the new current UUID that the peer must get before the disconnect. */
 const UUID_PATIENCE = 10_000;
@@ -50,7 +50,7 @@ export function disconnect(connection: Connection, options: DisconnectOptions, d
 }
 
 export function deletePeer(connection: Connection, options: DisconnectOptions, done: ChangeDone): void {
-  disconnect(connection, { ...options, forDeletion: true }, (code, infoTexts) => {
+  disconnect(connection, { ...options, patience: DELETION_PATIENCE }, (code, infoTexts) => {
     if (!isSuccess(code)) return done(code, infoTexts);
     if (connection.now.cstate !== ConnectionState.StandAlone) return done(StateCode.InTransientState, []);
     destroyConnection(connection);
@@ -93,11 +93,12 @@ function tryDisconnect(
       if (phase === 'prepare') who = outdated(connection, options);
       connection.next.cstate = ConnectionState.Disconnecting;
       if (connection.now.cstate !== ConnectionState.Connected) return;
-      // A node that leaves a Primary will have old data, unless that Primary has no data and quorum keeps it from writing.
-      const hasQuorum = resource.usesQuorum;
-      if (outcome && who !== 'peer') noteLeftOut(resource, [connection], outcome.targetReachable);
-      if (outcome)
-        noteFarPrimaries(resource, outcome.primaryNodes, hasQuorum && arePrimariesIncapable(outcome));
+      if (outcome) {
+        if (who !== 'peer') noteLeftOut(resource, [connection], outcome.targetReachable);
+        // A node that leaves a Primary will have old data, unless that Primary has no data and quorum keeps it from writing.
+        const cannotWrite = resource.usesQuorum && arePrimariesIncapable(outcome);
+        noteFarPrimaries(resource, outcome.primaryNodes, cannotWrite);
+      }
       for (const { next, device } of connection.peerDevices) {
         if (who === 'peer') next.pdsk = atMostOutdated(next.pdsk);
         if (who === 'own') device.next.disk = atMostOutdated(device.next.disk);
@@ -115,7 +116,6 @@ function tryDisconnect(
     if (lost && connection.now.cstate < ConnectionState.Connected && round < MAX_ROUNDS) {
       return tryDisconnect(connection, options, round + 1, done);
     }
-    if (code === StateCode.AlreadyStandAlone) return done(StateCode.Success, infoTexts);
     const cannotOutdate = code === StateCode.IsDiskless || code === StateCode.LowerThanOutdated;
     const result = cannotOutdate ? setDisconnecting(connection, options.tag) : code;
     finish(connection, options, result, infoTexts, done);
@@ -124,7 +124,7 @@ function tryDisconnect(
 
 function finish(
   connection: Connection,
-  { forDeletion = false }: DisconnectOptions,
+  { patience = STAND_ALONE_PATIENCE }: DisconnectOptions,
   code: number,
   infoTexts: readonly string[],
   done: ChangeDone,
@@ -133,7 +133,6 @@ function finish(
   if (code < StateCode.Success) return done(code, infoTexts);
   const { resource } = connection;
   const isDone = (): boolean => connection.now.cstate === ConnectionState.StandAlone;
-  const patience = forDeletion ? DELETION_PATIENCE : STAND_ALONE_PATIENCE;
   whenStateOrAfter(resource, patience, isDone, () =>
     afterDeferred(resource, () => done(ErrorCode.NoError, infoTexts)),
   );

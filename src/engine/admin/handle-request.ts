@@ -38,16 +38,18 @@ import { suspendIo } from './suspend-io';
 
 /** `answer` is called exactly once, possibly much later. */
 export function handleRequest(host: HostState, request: ControlRequest, answer: Answer): void {
-  dispatch(request.command, host, request, (reply) => {
-    const changesInputs = CHANGES_INPUTS.includes(request.command) && 'resource' in request;
-    const resource = changesInputs && host.resources.get(request.resource);
-    if (resource) refreshDerivedState(resource, request.command);
-    answer(reply);
-  });
+  dispatch(request.command, host, request, answer);
 }
 
-/** Commands that change inputs of quorum. Not new-peer: only the peer-device-options that follow say whether that node has a vote. */
-const CHANGES_INPUTS: readonly Command[] = ['del-peer', 'forget-peer', 'net-options', 'peer-device-options'];
+/** For commands that change inputs of quorum. Not new-peer: only the peer-device-options that follow say whether that node has a vote. */
+function recounting<R extends ControlRequest & { readonly resource: string }>(handle: Handler<HostState, R>) {
+  return (host: HostState, request: R, answer: Answer): void =>
+    handle(host, request, (reply) => {
+      const resource = host.resources.get(request.resource);
+      if (resource) refreshDerivedState(resource, request.command);
+      answer(reply);
+    });
+}
 
 const storing =
   <R>(handle: Handler<Device, R>): Handler<Device, R> =>
@@ -92,14 +94,14 @@ const HANDLERS: { readonly [C in Command]: Handler<HostState, RequestOf[C]> } = 
   'resume-io': on(findMinor, resumeIo),
   outdate: on(findMinor, storing(outdate)),
   'new-peer': on(findResource, newPeer),
-  'net-options': on(findPeer, changeNetOptions),
-  'del-peer': on(findPeer, removePeer),
+  'net-options': recounting(on(findPeer, changeNetOptions)),
+  'del-peer': recounting(on(findPeer, removePeer)),
   disconnect: on(findPeer, removePeer),
   'new-path': on(findPeer, changePath),
   'del-path': on(findPeer, changePath),
   connect: on(findPeer, connectWhenAlone),
-  'forget-peer': on(findResource, forgetPeer),
-  'peer-device-options': on(findPeerDevice, changePeerDeviceOptions),
+  'forget-peer': recounting(on(findResource, forgetPeer)),
+  'peer-device-options': recounting(on(findPeerDevice, changePeerDeviceOptions)),
   'invalidate-remote': on(findPeerDevice, invalidateRemote),
   'pause-sync': on(findPeerDevice, pauseOrResumeSync),
   'resume-sync': on(findPeerDevice, pauseOrResumeSync),

@@ -20,16 +20,16 @@ import { resyncDifferingBlocks } from '../facts/verify-choice';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { setAllSlots, writeBitmap } from '../model/meta-data';
 import { type Device, type Resource } from '../model/objects';
-import { deviceOptions, diskOptions } from '../options';
+import { deviceOptions, diskOptions, keptOptions } from '../options';
 import { forgetViolation } from '../state/invariants';
 import { afterDeferred, changeState, setState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { createNeededUuids } from '../uuid/create-needed-uuid';
-import { type Answer, invalid, OK, refuse } from './answer';
+import { type Answer, invalid, OK, refuse, refuseWith } from './answer';
 import { goesWithoutBitmap } from './bitmap-slots';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
-import { NOT_STORED } from './stored-result';
+import { NOT_STORED, storedReply } from './stored-result';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
@@ -44,7 +44,7 @@ export function newMinor(resource: Resource, request: NewMinor, answer: Answer):
   const limit = peer && volumeLimit(peer, volume);
   if (limit !== undefined) return answer(invalid(limitText(limit)));
   const refused = deviceOptionRefusal(request.options);
-  if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
+  if (refused !== undefined) return answer(refuseWith(refused));
   host.deviceAppeared(createDevice(resource, minor, volume, deviceOptions(request.options)));
   answer(OK);
 }
@@ -69,9 +69,8 @@ export function detachMinor(device: Device, request: Detach, answer: Answer): vo
 export function changeDiskOptions(device: Device, request: ChangeDiskOptions, answer: Answer): void {
   if (device.backing === undefined || device.diskOptions === undefined)
     return answer(refuse(ErrorCode.NoDisk));
-  const base = request.setDefaults ? undefined : device.diskOptions;
   const { size, bitmap } = device.diskOptions;
-  const options = { ...diskOptions(request.options, base), size };
+  const options = { ...diskOptions(request.options, keptOptions(request, device.diskOptions)), size };
   if (bitmap && !options.bitmap) return answer(invalid('Online freeing of the bitmap not supported'));
   const getsBitmap = options.bitmap && goesWithoutBitmap(device);
   changeOptionsOfDisk(device, options);
@@ -83,7 +82,7 @@ export function changeDiskOptions(device: Device, request: ChangeDiskOptions, an
     if (!getsBitmap) return answer(OK);
     // A kernel module that used this disk with `bitmap no` has kept no record of its writes.
     setAllSlots(device);
-    writeBitmap(device, (later) => answer(later === 0 ? OK : NOT_STORED));
+    writeBitmap(device, (later) => answer(storedReply(later)));
   });
 }
 

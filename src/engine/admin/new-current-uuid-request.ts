@@ -17,8 +17,8 @@ import { compareAtNextState } from '../twopc/exchange';
 import { newCurrentUuidByAdmin } from '../uuid/new-current-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
-import { type Answer, OK, refuse } from './answer';
-import { NOT_STORED } from './stored-result';
+import { type Answer, refuse } from './answer';
+import { NOT_STORED, storedReply } from './stored-result';
 
 export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, answer: Answer): void {
   const superblock = device.backing?.superblock;
@@ -57,13 +57,12 @@ function afterRotation(
       raiseDisk(device, 'operator');
     });
     for (const peer of fresh) {
-      const resync = diskful.includes(peer);
-      if (resync) {
+      if (diskful.includes(peer)) {
         logLine(peer, 'info', 'Forcing resync');
         compareAtNextState(peer);
-      }
-      sendUuids(peer, resync ? UUID_FLAG.RESYNC : 0n);
-      if (resync) sendState(peer);
+        sendUuids(peer, UUID_FLAG.RESYNC);
+        sendState(peer);
+      } else sendUuids(peer, 0n);
     }
   }
   if (request.clearBitmap) {
@@ -83,5 +82,5 @@ function afterRotation(
     }
   }
   // The command does not wait for the cleared bitmap, which takes long on a large disk: losing it only costs a resync.
-  syncMetadata(device, (error) => afterDeferred(resource, () => answer(error === 0 ? OK : NOT_STORED)));
+  syncMetadata(device, (error) => afterDeferred(resource, () => answer(storedReply(error))));
 }

@@ -65,7 +65,6 @@ export function destroyConnection(connection: Connection): void {
   releaseRetainedWrites(connection);
   for (const path of [...connection.paths]) destroyPath(connection, path);
   resource.host.notices.connectionDestroyed(connection);
-
   remove(resource.connections, connection);
   for (const peerDevice of connection.peerDevices) remove(peerDevice.device.peerDevices, peerDevice);
 }

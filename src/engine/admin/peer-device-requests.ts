@@ -21,13 +21,13 @@ import { logLine } from '../model/object-log';
 import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { type ClusterChange } from '../model/twopc-state';
 import { hasNode, NO_NODES } from '../node-mask';
-import { type PeerDeviceOptions, peerDeviceOptions } from '../options';
+import { keptOptions, type PeerDeviceOptions, peerDeviceOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { afterDeferred, changeState, setState } from '../state/transaction';
 import { agreeOnResync } from '../twopc/agree-on-resync';
 import { changeClusterWide } from '../twopc/coordinator';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, invalid, OK, refuse } from './answer';
+import { type Answer, invalid, OK, okOrRefuse, refuse } from './answer';
 import { allocateBitmapSlots, STILL_ATTACHING } from './bitmap-slots';
 import { whenStored } from './stored-result';
 
@@ -36,8 +36,7 @@ export function changePeerDeviceOptions(
   request: ChangePeerDeviceOptions,
   answer: Answer,
 ): void {
-  const base = request.setDefaults ? undefined : peerDevice.options;
-  const options = peerDeviceOptions(request.options, base);
+  const options = peerDeviceOptions(request.options, keptOptions(request, peerDevice.options));
   const changesSlot = options.bitmap !== peerDevice.options.bitmap;
   const refusal = changeBitmap(peerDevice, options);
   if (refusal !== undefined) return answer(refusal);
@@ -66,7 +65,7 @@ function changeBitmap(peerDevice: PeerDevice, options: PeerDeviceOptions): Contr
   } else {
     const before = peerDevice.options;
     peerDevice.options = options;
-    if (allocateBitmapSlots(device, peerDevice) !== undefined) {
+    if (allocateBitmapSlots(device, [peerDevice]) !== undefined) {
       peerDevice.options = before;
       return invalid('No bitmap slot available in meta-data');
     }
@@ -86,9 +85,7 @@ export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemo
   const repl = request.resetBitmap === false ? ReplicationState.WFBitMapS : ReplicationState.StartingSyncS;
   agreeOnResync(peerDevice, repl, 'invalidate-remote', (code, infoTexts) => {
     if (isSuccess(code) && request.resetBitmap === false) resyncDifferingBlocks(peerDevice);
-    if (code !== StateCode.NeedConnection || !resource.isPrimary) {
-      return answer(refuse(code, ...infoTexts));
-    }
+    if (code !== StateCode.NeedConnection || !resource.isPrimary) return answer(refuse(code, ...infoTexts));
     // A third disk would resync the peer by its own bitmap, and then have our bits cleared.
     if (device.peerDevices.some((other) => other !== peerDevice && wantsBitmap(other)))
       return answer(refuse(code, 'Connect that peer first, or run invalidate there.'));
@@ -96,26 +93,25 @@ export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemo
       // The absent disk does not learn of this, so under quorum it has to stay a voter.
       if (!resource.usesQuorum) peerDevice.next.pdsk = DiskState.Inconsistent;
     });
-    if (isSuccess(alone)) {
-      if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
-      trySuspendActivityLog(device);
-    }
-    whenStored([device], answer)(refuse(isSuccess(alone) ? StateCode.Success : alone));
+    if (!isSuccess(alone)) return answer(refuse(alone));
+    if (peerDevice.bitmapSlot >= 0) setSlot(device, peerDevice.bitmapSlot);
+    trySuspendActivityLog(device);
+    whenStored([device], answer)(refuse(StateCode.Success));
   });
 }
 
 export function pauseOrResumeSync(peerDevice: PeerDevice, request: PauseOrResumeSync, answer: Answer): void {
   const { now, resource } = peerDevice;
   const pause = request.command === 'pause-sync';
-  if (pause && now.resyncSuspUser) return answer(refuse(ErrorCode.PauseIsSet));
-  if (!pause && !now.resyncSuspUser) {
-    const paused = isPausedSync(now.repl);
-    if (paused && now.resyncSuspDependency) return answer(refuse(ErrorCode.PausedByDependency));
-    if (paused && now.resyncSuspPeer) return answer(refuse(ErrorCode.PausedByPeer));
-    return answer(refuse(ErrorCode.PauseIsClear));
-  }
+  if (pause === now.resyncSuspUser)
+    return answer(refuse(pause ? ErrorCode.PauseIsSet : whyNotResumed(peerDevice)));
   const code = setState(peerDevice, { resyncSuspUser: pause }, { tag: request.command, verbose: true });
-  afterDeferred(resource, () => answer(isSuccess(code) ? OK : refuse(code)));
+  afterDeferred(resource, () => answer(okOrRefuse(code)));
+}
+function whyNotResumed({ now }: PeerDevice): number {
+  if (!isPausedSync(now.repl)) return ErrorCode.PauseIsClear;
+  if (now.resyncSuspDependency) return ErrorCode.PausedByDependency;
+  return now.resyncSuspPeer ? ErrorCode.PausedByPeer : ErrorCode.PauseIsClear;
 }
 
 export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer): void {

@@ -1,5 +1,5 @@
 /** Requests on connections and paths (engine.md 9.7). */
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
+import { ErrorCode } from '../../control/contract/codes';
 import { plainHost } from '../../control/contract/host-address';
 import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
 import {
@@ -20,11 +20,11 @@ import { isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
 import { markDirty } from '../model/meta-data';
 import { type Connection, type HostState, type Resource } from '../model/objects';
-import { MAX_NODES, nodeBit } from '../node-mask';
-import { givenNetOptions, type NetOptions, netOptions } from '../options';
+import { isInvalidNodeId, nodeBit } from '../node-mask';
+import { givenNetOptions, keptOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { freeSlot } from '../uuid/day-zero';
-import { type Answer, invalid, OK, peerNodeIdRefusal, refuse, refuseWith } from './answer';
+import { type Answer, invalid, OK, okOrRefuse, peerNodeIdRefusal, refuse, refuseWith } from './answer';
 import { goesWithoutBitmap, STILL_ATTACHING } from './bitmap-slots';
 import { deletePeer, disconnect } from './disconnect';
 import { createConnection, createPath, destroyPath } from './object-tree';
@@ -78,13 +78,12 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
 
 export function changeNetOptions(connection: Connection, request: ChangeNetOptions, answer: Answer): void {
   const { host } = connection.resource;
-  const base = request.setDefaults ? undefined : connection.options;
   const given: GivenNetOptions = {
     ...request.options,
     transport: connection.options.transport,
     'load-balance-paths': connection.options.loadBalancePaths,
   };
-  const options = netOptions(given, base);
+  const options = netOptions(given, keptOptions(request, connection.options));
   const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
   if (wrong !== undefined) return answer(wrong);
   connection.options = options;
@@ -111,7 +110,7 @@ function checkRunning(connection: Connection, options: NetOptions): ControlReply
 export function removePeer(connection: Connection, request: RemovePeer, answer: Answer): void {
   const remove = request.command === 'del-peer' ? deletePeer : disconnect;
   remove(connection, { force: request.force, tag: request.command }, (code, infoTexts) =>
-    answer(isSuccess(code) ? OK : refuse(code, ...infoTexts)),
+    answer(okOrRefuse(code, ...infoTexts)),
   );
 }
 
@@ -128,9 +127,8 @@ export function changePath(connection: Connection, request: ChangePath, answer: 
   const existing = connection.paths.find((path) => same(path.local, local) && same(path.remote, remote));
   if (request.command === 'del-path') {
     if (existing === undefined) return answer(invalid('no such path'));
-    if (connection.paths.length === 1 && connection.now.cstate >= ConnectionState.Connecting) {
+    if (connection.paths.length === 1 && connection.now.cstate >= ConnectionState.Connecting)
       return answer(invalid('Can not delete last path, use disconnect first!'));
-    }
     destroyPath(connection, existing);
   } else {
     const wrong = checkPath(connection, local, remote);
@@ -155,8 +153,7 @@ function checkPath(own: Connection, local: SocketAddress, remote: SocketAddress)
 
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
-  if (request.peerNodeId < 0 || request.peerNodeId >= MAX_NODES)
-    return answer(refuse(ErrorCode.InvalidPeerNodeId));
+  if (isInvalidNodeId(request.peerNodeId)) return answer(refuse(ErrorCode.InvalidPeerNodeId));
   if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
   noteLeftDisks(resource, nodeBit(request.peerNodeId), false);
   for (const device of resource.devices) {

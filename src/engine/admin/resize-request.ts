@@ -51,7 +51,7 @@ export function resize(device: Device, request: Resize, answer: Answer): void {
       logLine(device, 'info', `Changed AL layout to ${layout}`);
     }
     if (!mayBeResized(device)) return answer(refuse(ErrorCode.ResizeResync));
-    agree(device, request, answer);
+    agree(device, backing, request, answer);
   };
   followDeviceDisks(device, followed, geometry);
 }
@@ -85,11 +85,11 @@ function resyncFlags({ resource, peerDevices }: Device): number {
 }
 
 /** Agrees on the new size, after the size of our disks has been read again. */
-function agree(device: Device, request: Resize, answer: Answer): void {
+function agree(device: Device, backing: BackingDevice, request: Resize, answer: Answer): void {
   const { resource } = device;
   const userSize = request.size ?? 0;
   const own = maximumSize(device);
-  if (userSize > own) return answer(refuse(ErrorCode.DiskTooSmall, ...noteSmallMetaDisk(device)));
+  if (userSize > own) return answer(refuse(ErrorCode.DiskTooSmall, ...noteSmallMetaDisk(device, backing)));
   const ddsFlags =
     (request.assumePeerHasSpace ? DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE : 0) |
     (request.assumeClean ? DDS.NO_RESYNC : resyncFlags(device));
@@ -120,9 +120,9 @@ function agree(device: Device, request: Resize, answer: Answer): void {
 }
 
 /** The text for the user, if the bitmap in external meta-data covers less than the disk. */
-function noteSmallMetaDisk(device: Device): string[] {
-  const { backing, size, resource } = device;
-  if (backing === undefined || backing.metaDisk === backing.dataDisk) return [];
+function noteSmallMetaDisk(device: Device, backing: BackingDevice): string[] {
+  const { size, resource } = device;
+  if (backing.metaDisk === backing.dataDisk) return [];
   const possible = Math.floor(backing.dataDisk.size / 512);
   if (backing.maxSectors >= possible) return [];
   noteDiskRefusal(device, { kind: 'meta-disk-too-small', size, possible });
@@ -134,7 +134,7 @@ function noteSmallMetaDisk(device: Device): string[] {
 function explainLimit(device: Device, before: number): ControlReply {
   const { backing, size, resource } = device;
   if (backing === undefined) return OK;
-  if (backing.maxSectors <= size) return { ...OK, infoTexts: noteSmallMetaDisk(device) };
+  if (backing.maxSectors <= size) return { ...OK, infoTexts: noteSmallMetaDisk(device, backing) };
   if (size !== before) return OK;
   const absent = misses(device, backing, directlyConnected(resource));
   noteDiskRefusal(device, { kind: 'resize-limited', size, possible: backing.maxSectors, absent });

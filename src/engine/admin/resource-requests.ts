@@ -14,11 +14,11 @@ import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
 import { isDetached } from '../facts/data-trust';
 import { openerTexts } from '../facts/opener-texts';
 import { type Connection, type HostState, type Resource } from '../model/objects';
-import { MAX_NODES } from '../node-mask';
-import { configuredOptions, resourceOptions } from '../options';
+import { isInvalidNodeId } from '../node-mask';
+import { configuredOptions, keptOptions, resourceOptions } from '../options';
 import { noteWhyPrimary, setRole } from '../roles/set-role';
 import { afterDeferred, changeState } from '../state/transaction';
-import { type Answer, invalid, OK, refuse } from './answer';
+import { type Answer, invalid, OK, refuse, refuseWith } from './answer';
 import { detach } from './detach';
 import { disconnect } from './disconnect';
 import { createResource, destroyConnection, destroyDevice, destroyResource } from './object-tree';
@@ -26,8 +26,8 @@ import { createResource, destroyConnection, destroyDevice, destroyResource } fro
 export function newResource(host: HostState, request: NewResource, answer: Answer): void {
   const { resource: name, nodeId } = request;
   const refused = resourceNameRefusal(name);
-  if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? ''));
-  if (nodeId === null || nodeId < 0 || nodeId >= MAX_NODES) return answer(invalid('node id out of range'));
+  if (refused !== undefined) return answer(refuseWith(refused));
+  if (nodeId === null || isInvalidNodeId(nodeId)) return answer(invalid('node id out of range'));
   // Creating a resource that exists succeeds, and callers rely on that (drbdsetup.md 12).
   if (!host.resources.has(name)) createResource(host, name, nodeId, resourceOptions(request.options));
   answer(OK);
@@ -45,8 +45,7 @@ export function changeResourceOptions(
   request: ChangeResourceOptions,
   answer: Answer,
 ): void {
-  const base = request.setDefaults ? undefined : configuredOptions(resource.options);
-  const options = resourceOptions(request.options, base);
+  const options = resourceOptions(request.options, keptOptions(request, configuredOptions(resource.options)));
   const limit = peerWith84(resource) && quorumLimit(options);
   if (limit !== undefined) return answer(invalid(limitText(limit)));
   resource.options = options;

@@ -1,16 +1,20 @@
 /** Commands that change meta-data. Their exit code says that the change outlasts a power cut. */
 import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { type ControlReply } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
 import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
 import { type Device } from '../model/objects';
 import { whenStateOrAfter } from '../model/waiters';
 import { afterDeferred } from '../state/transaction';
 import { whenAll } from '../when-all';
-import { type Answer, refuse } from './answer';
+import { type Answer, OK, refuse } from './answer';
 
 export const NOT_STORED = refuse(ErrorCode.MetaIo);
+export const storedReply = (error: number): ControlReply => (error === 0 ? OK : NOT_STORED);
 
 const hasDisk = ({ now }: Device): boolean => now.disk >= DiskState.Negotiating;
+export const isAttaching = ({ now }: Device): boolean =>
+  now.disk === DiskState.Attaching || now.disk === DiskState.Negotiating;
 
 /** A new size is put into the superblock only when the bitmap is written, and only writing the superblock flushes the bitmap. */
 function storeMetadata(device: Device, isUnchanged: boolean, done: (isStored: boolean) => void): void {
@@ -39,8 +43,7 @@ export function whenStored(devices: readonly Device[], answer: Answer): Answer {
 
 /** An attach that is under way would replace the state and the bits that the command sets. */
 export function afterAttach(device: Device, answer: Answer, run: () => void): void {
-  const isOver = (): boolean =>
-    !device.attaching && device.now.disk !== DiskState.Attaching && device.now.disk !== DiskState.Negotiating;
+  const isOver = (): boolean => !device.attaching && !isAttaching(device);
   whenStateOrAfter(device.resource, ATTACH_PATIENCE, isOver, () =>
     isOver() ? run() : answer(refuse(StateCode.InTransientState, 'The disk is still being attached.')),
   );

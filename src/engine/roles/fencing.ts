@@ -60,14 +60,17 @@ export function fencePeer(connection: Connection, tag: string, done: (fenced: bo
 }
 
 /** What the exit codes mean, and the best state that the peer's disks can have then. */
-const EXITS = new Map<number, { readonly text: string; readonly peerDisk?: DiskState }>([
+const EXITS = new Map<number, { readonly text: string; readonly peerDisk: DiskState }>([
   [3, { text: 'peer is inconsistent or worse', peerDisk: DiskState.Inconsistent }],
   [4, { text: 'peer was fenced', peerDisk: DiskState.Outdated }],
   [5, { text: 'peer is unreachable, assumed to be dead', peerDisk: DiskState.Outdated }],
-  [6, { text: 'peer is active' }],
+  [6, { text: 'peer is active', peerDisk: DiskState.UpToDate }],
   [7, { text: 'peer was stonithed', peerDisk: DiskState.Outdated }],
 ]);
-const MAY_BE_ALIVE = { text: 'peer unreachable, doing nothing since disk != UpToDate', peerDisk: undefined };
+const MAY_BE_ALIVE = {
+  text: 'peer unreachable, doing nothing since disk != UpToDate',
+  peerDisk: DiskState.UpToDate,
+};
 
 /** `wasBack`: the peer has been connected since the helper began, and may be UpToDate again. */
 function applyExitCode(connection: Connection, exitCode: number, tag: string, wasBack: boolean): void {
@@ -79,12 +82,11 @@ function applyExitCode(connection: Connection, exitCode: number, tag: string, wa
   logLine(connection, 'info', `fence-peer helper returned ${exitCode} (${exit.text})`);
   if (wasBack) return logLine(connection, 'info', 'Ignoring fence-peer exit code');
   if (exitCode === 6) logLine(connection, 'warning', 'Peer is primary, outdating myself.');
-  if (exitCode === 7 && connection.options.fencing !== 'resource-and-stonith') {
+  if (exitCode === 7 && connection.options.fencing !== 'resource-and-stonith')
     logLine(connection, 'error', 'fence-peer() = 7 && fencing != Stonith !!!');
-  }
   changeState(resource, { tag, verbose: true }, () => {
     for (const { next, device } of connection.peerDevices) {
-      if (exit.peerDisk !== undefined && next.pdsk > exit.peerDisk) next.pdsk = exit.peerDisk;
+      if (next.pdsk > exit.peerDisk) next.pdsk = exit.peerDisk;
       if (exitCode === 6) device.next.disk = atMostOutdated(device.next.disk);
     }
   });

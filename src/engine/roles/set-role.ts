@@ -143,9 +143,11 @@ class RoleChange {
     const { resource, remedies, promotes } = this;
     const isForced = remedies.has('trust-own-disk');
     const finish = (): void => afterDeferred(resource, () => this.done(code, infoTexts));
-    if (promotes && isForced) logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
-    if (promotes && remedies.has('outdate-peers'))
-      logLine(resource, 'warning', 'Forced to consider peers as Outdated!');
+    if (promotes) {
+      if (isForced) logLine(resource, 'warning', 'Forced to consider local data as UpToDate!');
+      if (remedies.has('outdate-peers'))
+        logLine(resource, 'warning', 'Forced to consider peers as Outdated!');
+    }
     if (code === StateCode.NothingToDo) return finish();
     // The change's own deferred actions run first, then the command's follow-up (engine.md 8.1).
     if (promotes) return afterDeferred(resource, () => afterPromotion(resource, isForced, finish));
