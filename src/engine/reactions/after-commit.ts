@@ -13,16 +13,16 @@ import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
 import { type Resource } from '../model/objects';
 import { whenAll } from '../when-all';
 import { storeVote } from '../uuid/store-vote';
+import { goes } from './transitions';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {
   const { resource } = change;
-
   needUuidForAbsentDisks(resource);
   updateExposedUuids(change);
   resource.devices.forEach(storeVote);
   for (const link of change.links)
-    if (link.old.cstate === ConnectionState.Connecting && link.new.cstate === ConnectionState.Connected)
+    if (goes(link, 'cstate', ConnectionState.Connecting, ConnectionState.Connected))
       endHandshake(link.connection);
   stateCommitted(change);
   afterDeferred(resource, () => awaitStoredUuids(resource));

@@ -15,17 +15,16 @@ import { holdDeferred, setState } from '../state/transaction';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
 import { sendStateToAll } from './deferred-peer';
 import { trustCaughtUpPeers } from '../uuid/receive-uuids';
+import { becomes, goes } from './transitions';
 
 export function deferDevice(change: StateChange, node: DeviceChange): void {
   const { device } = node;
   if (isDemotion(change) || node.peers.some(({ link }) => losesPrimary(link))) writeBitmap(device);
   persistAgreedSize(node);
   followBlockSize(node);
-  const from = node.old.disk;
-  const to = node.new.disk;
-  if (from !== to && (to === DiskState.Failed || to === DiskState.Detaching)) leaveDisk(node);
-  if (from !== to && to === DiskState.Diskless) sendStateToAll(node);
-  if (from === DiskState.UpToDate && to === DiskState.Inconsistent) sendStateToAll(node);
+  if (becomes(node, 'disk', DiskState.Failed) || becomes(node, 'disk', DiskState.Detaching)) leaveDisk(node);
+  if (becomes(node, 'disk', DiskState.Diskless)) sendStateToAll(node);
+  if (goes(node, 'disk', DiskState.UpToDate, DiskState.Inconsistent)) sendStateToAll(node);
   if (node.peers.some((peer) => meetsDisklessPrimary(node, peer) === 'other-data')) tryToGetResync(device);
   if (
     node.peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.pdsk === DiskState.UpToDate)
@@ -34,23 +33,23 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
   reconcile(device);
   createUuidIfNeeded(change, node);
   syncMetadata(device);
-  if (change.new.role === Role.Primary && node.old.haveQuorum && !node.new.haveQuorum) {
+  if (change.new.role === Role.Primary && becomes(node, 'haveQuorum', false))
     runHelper('quorum-lost', device);
-  }
 }
 
 /**
  * Creates the UUID now, since no further write may come to trigger it. An absent peer must not share the UUID of writes that failed for
  * lack of quorum, nor of writes on a Primary's disk that failed before the UUID was stored and is attached again.
  */
-function createUuidIfNeeded(change: StateChange, { device, old, new: now, peers }: DeviceChange): void {
+function createUuidIfNeeded(change: StateChange, node: DeviceChange): void {
+  const { device, old, new: now, peers } = node;
   if (change.new.role !== Role.Primary || !device.newUuid.isNeeded) return;
-  const regained = !old.haveQuorum && now.haveQuorum && device.primaryLostQuorum;
+  const regained = becomes(node, 'haveQuorum', true) && device.primaryLostQuorum;
   const cameBack = old.disk < DiskState.Inconsistent && now.disk === DiskState.UpToDate;
   // Our failed disk may have stored the unannounced UUID, so a peer that has just become UpToDate must be told of it.
   const hasFollower =
     device.known.unannouncedUuid !== undefined &&
-    peers.some((peer) => peer.old.pdsk !== DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate);
+    peers.some((peer) => becomes(peer, 'pdsk', DiskState.UpToDate));
   if (regained || cameBack || hasFollower) createNeededUuid(device);
 }
 
@@ -90,7 +89,6 @@ export function outdateBehindDisklessPeer(node: DeviceChange): void {
 }
 
 const bringsUnknownUuid = ({ peerDevice: { device, peerUuid }, link, new: now }: PeerDeviceChange): boolean =>
-  link.old.peerRole === Role.Unknown &&
-  link.new.peerRole === Role.Secondary &&
+  goes(link, 'peerRole', Role.Unknown, Role.Secondary) &&
   now.pdsk === DiskState.Diskless &&
   isUnknownTo(device, peerUuid);

@@ -40,8 +40,11 @@ import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { mayHaveMajorityWithClient } from '../facts/absent-disk';
+import { becomes, enters, goes } from './transitions';
 
 const { Off, Established } = ReplicationState;
+
+const isSyncOrVerify = (repl: ReplicationState): boolean => isSync(repl) || isVerify(repl);
 
 /** What steps 2 and 3 pass on to step 4. */
 export interface PeerOutlook {
@@ -56,12 +59,8 @@ export interface PeerOutlook {
 export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   const { device } = node;
-  const connected = peer.old.repl === Off && peer.new.repl === Established;
-  const attached =
-    peer.new.repl === Established &&
-    peer.old.pdsk === DiskState.Diskless &&
-    peer.new.pdsk > DiskState.Diskless;
-  if ((!connected && !attached) || peerDevice.session.newStorageAtConnect) return;
+  const isNew = peer.old.repl === Off || peer.old.pdsk === DiskState.Diskless;
+  if (!isNew || peer.new.repl !== Established || peerDevice.session.newStorageAtConnect) return;
   if (node.new.disk < DiskState.Outdated || peer.new.pdsk < DiskState.Outdated) return;
   if (device.backing === undefined || !reportsUuid(peerDevice, currentUuidOf(device))) return;
   setBitmapUuidWithHistory(device, peerDevice.peerNodeId, 0n);
@@ -81,10 +80,13 @@ export function deferPeerDevice(
 ): void {
   const { peerDevice } = peer;
   const connected = (): boolean => peerDevice.connection.now.cstate === ConnectionState.Connected;
-  if (sendsUuidsFirst(change, node, peer) && connected()) sendUuids(peerDevice, 0n);
+  const tellUuids = (flags: bigint): void => {
+    if (connected()) sendUuids(peerDevice, flags);
+  };
+  if (sendsUuidsFirst(change, node, peer)) tellUuids(0n);
   if (outlook.lostData) runHelper('pri-on-incon-degr', peerDevice);
   const { WFBitMapS } = ReplicationState;
-  if (peer.old.repl !== WFBitMapS && peer.new.repl === WFBitMapS && peerDevice.now.repl === WFBitMapS) {
+  if (becomes(peer, 'repl', WFBitMapS) && peerDevice.now.repl === WFBitMapS) {
     setUnflushedOutOfSync(peerDevice);
     const stands = watchDecision(peerDevice);
     sendBehindUuids(
@@ -104,20 +106,18 @@ export function deferPeerDevice(
   tellEndOfSync(node, peer);
   const hasUuidsToTell = node.device.backing !== undefined && peer.new.repl >= Established;
   const becameUnstable = isStable(change, node, 'old') && !isStable(change, node, 'new');
-  if (becameUnstable && hasUuidsToTell && connected()) sendUuids(peerDevice, 0n);
+  if (becameUnstable && hasUuidsToTell) tellUuids(0n);
   if (tellsState && connected()) sendState(peerDevice);
-  if (offersResync(change, node, peer) && connected()) sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
+  if (offersResync(change, node, peer)) tellUuids(UUID_FLAG.GOT_STABLE);
   rotateAfterDiskLoss(change, node, peer);
   startRunning(peer);
   if (isInSync(node, peer, 'new') && !isInSync(node, peer, 'old')) announceNeighbour(peerDevice);
-
-  if (isDemotedOutdated(node, peer) && connected()) sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
+  if (isDemotedOutdated(node, peer)) tellUuids(UUID_FLAG.GOT_STABLE);
 }
 
 /** A demoted peer with an Outdated disk is offered a resync, which it could not accept while it was Primary. */
 const isDemotedOutdated = (node: DeviceChange, { peerDevice, link, new: now }: PeerDeviceChange): boolean =>
-  link.old.peerRole === Role.Primary &&
-  link.new.peerRole === Role.Secondary &&
+  goes(link, 'peerRole', Role.Primary, Role.Secondary) &&
   now.pdsk === DiskState.Outdated &&
   node.new.disk === DiskState.UpToDate &&
   // Bits between equal UUIDs are resynced anyway (reconcile/due-resyncs.ts).
@@ -148,19 +148,16 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
 function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   const from = peer.old.repl;
   const to = peer.new.repl;
-  const syncsOrVerifies = (repl: ReplicationState): boolean => isSync(repl) || isVerify(repl);
-  if (syncsOrVerifies(to) && !syncsOrVerifies(from)) return true;
-  if (resyncFinished(peer)) return true;
-  if (from < Established && to >= Established) return true;
+  const hasDisk = node.new.disk >= DiskState.Inconsistent;
+  if (hasDisk && node.old.haveQuorum !== node.new.haveQuorum) return true;
+  if (to === Off) return false;
+  if (from === Off || enters(peer, isSyncOrVerify) || resyncFinished(peer)) return true;
   if (isAheadOrBehind(to) && from !== to) return true;
-  const pauseChanged =
+  if (hasDisk && node.old.disk !== node.new.disk && !isPromotion(change)) return true;
+  return (
     combinedDependency(peer.old, node.old) !== combinedDependency(peer.new, node.new) ||
     peer.old.resyncSuspUser !== peer.new.resyncSuspUser ||
-    peer.old.resyncSuspMaxParallel !== peer.new.resyncSuspMaxParallel;
-  if (pauseChanged && to >= Established) return true;
-  const diskChanged = node.old.disk !== node.new.disk && to >= Established && !isPromotion(change);
-  return (
-    node.new.disk >= DiskState.Inconsistent && (diskChanged || node.old.haveQuorum !== node.new.haveQuorum)
+    peer.old.resyncSuspMaxParallel !== peer.new.resyncSuspMaxParallel
   );
 }
 
@@ -180,17 +177,12 @@ function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
 
 /** Step 4k. */
 function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
-  const { device } = node;
   const from = peer.old.repl;
   const to = peer.new.repl;
   const ended = from >= ReplicationState.SyncSource && to === Established;
-  if (ended && node.old.disk < DiskState.UpToDate && from !== ReplicationState.VerifyS) {
+  if (isSyncOrVerify(from) && (to === Established || isAheadOrBehind(to))) writeBitmapLazily(node.device);
+  if (ended && (node.old.disk < DiskState.UpToDate || from === ReplicationState.VerifyS))
     sendStateToAll(node);
-  }
-  if ((isSync(from) || isVerify(from)) && (to === Established || isAheadOrBehind(to))) {
-    writeBitmapLazily(device);
-  }
-  if (from === ReplicationState.VerifyS && to === Established) sendStateToAll(node);
 }
 
 export function sendStateToAll({ peers }: DeviceChange): void {
@@ -214,10 +206,9 @@ function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceC
 }
 
 /** The peer was our paused sync source, and another source has meanwhile given us a different UUID than it has. */
-function wasPassedBy({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
-  const { device, uuids } = peerDevice;
-  if (old.repl !== ReplicationState.PausedSyncT || now.repl !== Established || uuids === undefined)
-    return false;
+function wasPassedBy(peer: PeerDeviceChange): boolean {
+  const { device, uuids } = peer.peerDevice;
+  if (!goes(peer, 'repl', ReplicationState.PausedSyncT, Established) || uuids === undefined) return false;
   return !sameUuid(uuids.currentUuid, currentUuidOf(device));
 }
 
@@ -228,7 +219,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
   // A disk that fails may not have stored that it was Outdated.
   const peerFailed =
     (peer.old.pdsk >= DiskState.Outdated && peer.new.pdsk === DiskState.Failed) ||
-    (peer.old.pdsk === DiskState.UpToDate && peer.new.pdsk === DiskState.Inconsistent);
+    goes(peer, 'pdsk', DiskState.UpToDate, DiskState.Inconsistent);
   const ownFailed =
     node.old.disk > DiskState.Failed &&
     node.new.disk === DiskState.Failed &&
@@ -242,8 +233,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
   // With our UUID the disk would be a voter again as soon as we are Secondary. After a reload it has to return without a resync.
   const leftOutdated =
     change.tag !== 'reload' &&
-    peer.old.repl >= Established &&
-    peer.new.repl === ReplicationState.Off &&
+    becomes(peer, 'repl', Off) &&
     peer.new.pdsk === DiskState.Outdated &&
     mayHaveMajorityWithClient(device);
   if (peerFailed || ownFailed || peerLeft || leftOutdated) createNeededUuid(device);
@@ -252,14 +242,10 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
 /** Step 4o. */
 function startRunning(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
-  const from = peer.old.repl;
-  const to = peer.new.repl;
-  if (to === ReplicationState.VerifyS && from !== to) startVerify(peerDevice);
-  if (isSync(to) && !isSync(from)) {
+  if (becomes(peer, 'repl', ReplicationState.VerifyS)) startVerify(peerDevice);
+  if (enters(peer, isSync)) {
     settleDifferences(peerDevice);
     beginResync(peerDevice);
   }
-  if (!peer.old.peerReplication && peer.new.peerReplication) {
-    announcePeerReplication(peerDevice);
-  }
+  if (becomes(peer, 'peerReplication', true)) announcePeerReplication(peerDevice);
 }

@@ -18,6 +18,8 @@ import { askCluster } from '../twopc/ask-cluster';
 import { createNeededUuids } from '../uuid/create-needed-uuid';
 import { deferDevice, outdateBehindDisklessPeer } from './deferred-device';
 import { clearAfterConnectWithoutResync, deferPeerDevice, type PeerOutlook } from './deferred-peer';
+import { peersOf } from './finish-link';
+import { becomes, comesIntoDoubt, goes } from './transitions';
 
 export function runDeferred(change: StateChange): void {
   const { resource } = change;
@@ -32,7 +34,7 @@ export function runDeferred(change: StateChange): void {
       if (connection.now.cstate === ConnectionState.Connected) sendRole(connection);
   followFlushes(change);
   for (const link of change.links) deferLink(change, link);
-  if (change.new.suspUuid && !change.old.suspUuid)
+  if (becomes(change, 'suspUuid', true))
     createNeededUuids(resource, () =>
       setState(resource, { suspUuid: false }, { tag: 'susp-uuid', hard: true }),
     );
@@ -52,55 +54,42 @@ function firstPass(change: StateChange): PeerOutlook {
     if (skipped === undefined) continue;
     for (const peer of node.peers) if (peer !== skipped) outlook.tellOthers.add(peer.peerDevice);
   }
-  if (change.new.role === Role.Primary) {
-    const lacks = (side: 'old' | 'new'): boolean =>
-      change.devices.some((node) => !hasAccessibleData(node, side));
-    const wasPrimary = change.old.role === Role.Primary;
-    outlook.healed = wasPrimary && lacks('old') && !lacks('new');
-    outlook.lostData = lacks('new') && !(wasPrimary && lacks('old'));
-  }
+  const lacksData = (side: Side): boolean =>
+    change[side].role === Role.Primary && change.devices.some((node) => !hasAccessibleData(node, side));
+  outlook.healed = change.new.role === Role.Primary && lacksData('old') && !lacksData('new');
+  outlook.lostData = lacksData('new') && !lacksData('old');
   return outlook;
 }
 
-function skipsInitialSync(node: DeviceChange, peer: PeerDeviceChange): boolean {
-  const areBoth = (side: Side, disk: DiskState): boolean =>
-    node[side].disk === disk && peer[side].pdsk === disk;
-  return areBoth('old', DiskState.Inconsistent) && areBoth('new', DiskState.UpToDate);
-}
+const skipsInitialSync = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
+  goes(node, 'disk', DiskState.Inconsistent, DiskState.UpToDate) &&
+  goes(peer, 'pdsk', DiskState.Inconsistent, DiskState.UpToDate);
 
 /** Step 6. */
 function deferLink(change: StateChange, link: LinkChange): void {
   const { connection } = link;
-  const { actions } = connection.resource.host;
-  if (link.old.cstate === ConnectionState.StandAlone && link.new.cstate === ConnectionState.Unconnected) {
-    actions.startReceiver(connection);
-  }
+  if (goes(link, 'cstate', ConnectionState.StandAlone, ConnectionState.Unconnected))
+    change.resource.host.actions.startReceiver(connection);
   if (link.new.suspFencing) resumeAfterFencing(connection);
-  if (connection.options.fencing !== 'dont-care' && peerBecameUpToDate(change, link)) {
+  if (connection.options.fencing !== 'dont-care' && peerBecameUpToDate(change, link))
     runHelper('unfence-peer', connection);
-  }
 }
 
 /** The peer's last volume became UpToDate, beside ours: the source of a resync lifts the fence, the target does not. */
 function peerBecameUpToDate(change: StateChange, link: LinkChange): boolean {
-  const peerIs = (node: DeviceChange, side: 'old' | 'new'): boolean => {
-    const peer = node.peers.find((one) => one.peerDevice.connection === link.connection);
-    return peer?.[side].pdsk === DiskState.UpToDate;
-  };
-  const { devices } = change;
-  const allNow = devices.every((node) => node.new.disk === DiskState.UpToDate && peerIs(node, 'new'));
-  return allNow && devices.some((node) => !peerIs(node, 'old'));
+  const peers = peersOf(change, link);
+  const { UpToDate } = DiskState;
+  return (
+    change.devices.every((node) => node.new.disk === UpToDate) &&
+    peers.every((peer) => peer.new.pdsk === UpToDate) &&
+    peers.some((peer) => peer.old.pdsk !== UpToDate)
+  );
 }
 
 /** Step 7. */
 function scheduleReturn(change: StateChange, healed: boolean): void {
   const { resource } = change;
-  const doubted = change.devices.some(
-    (node) =>
-      node.old.disk === DiskState.UpToDate &&
-      node.new.disk === DiskState.Consistent &&
-      mayReturnToUpToDate(node, 'new'),
-  );
+  const doubted = change.devices.some((node) => comesIntoDoubt(node) && mayReturnToUpToDate(node, 'new'));
   if (!doubted && !healed) return;
   const kind = healed && resource.now.awaitsOutdating ? 'primary-resume' : 'lost-peer';
   askCluster(resource, kind);

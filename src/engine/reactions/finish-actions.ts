@@ -27,6 +27,7 @@ import { forgetUnusedOnDisk, takeBackUnstored, takeBackOnDemotion } from '../uui
 import { finishLink, noteOutdatedFromAfar } from './finish-link';
 import { finishPeerDevice, finishReplication } from './finish-peer';
 import { updateMetadataFlags } from './metadata-flags';
+import { becomes, goes } from './transitions';
 
 export function finishChange(change: StateChange): void {
   const { resource } = change;
@@ -57,7 +58,7 @@ export function finishChange(change: StateChange): void {
 function finishDevice(node: DeviceChange): void {
   const { device } = node;
   reviewRestoredQuorum(node);
-  if (node.old.disk !== DiskState.Diskless && node.new.disk === DiskState.Diskless) dropBitmapSlots(device);
+  if (becomes(node, 'disk', DiskState.Diskless)) dropBitmapSlots(device);
   if (hasAttached(node) && device.backing)
     logLine(device, 'info', `attached to current UUID: ${hex16(currentUuidOf(device))}`);
 }
@@ -76,10 +77,8 @@ function finishRolesAndDisks(change: StateChange, node: DeviceChange): void {
 /** Step 9. */
 function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   const { device } = node;
-  if (node.old.disk < DiskState.Consistent && node.new.disk >= DiskState.Consistent && device.backing) {
+  if (node.old.disk < DiskState.Consistent && node.new.disk >= DiskState.Consistent && device.backing)
     setExposedUuid(device, device.backing.superblock.currentUuid, true);
-  }
-
   if (isDemotion(change)) {
     device.newUuid.withdraw();
     takeBackOnDemotion(device);
@@ -98,7 +97,7 @@ const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolea
 /** Step 12. */
 function releaseRequests(change: StateChange): void {
   const { resource } = change;
-  if (change.new.failIo && !change.old.failIo) logLine(resource, 'info', 'Failing IOs');
+  if (becomes(change, 'failIo', true)) logLine(resource, 'info', 'Failing IOs');
   if (change.devices.some((node) => failsRequests(change, node) && node.device.admission !== 'fails'))
     resource.soon(() => giveUpConfirmation(resource));
 }
@@ -108,6 +107,6 @@ function settleReconciliation(change: StateChange): void {
   const { resource } = change;
   if (change.devices.some(({ device }) => hasReconcileHold(device))) return;
   const { Consistent } = DiskState;
-  const doubted = change.devices.some((node) => node.old.disk === Consistent && node.new.disk === Consistent);
+  const doubted = change.devices.some((node) => goes(node, 'disk', Consistent, Consistent));
   if (doubted) resource.soon(() => askCluster(resource, 'lost-peer'));
 }

@@ -1,5 +1,6 @@
 /** Finish actions of connections and their requests (engine.md 2.6 step 10). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { allOfSome } from '../all-of-some';
 import {
   announceUnackedWrites,
   setUnackedBitsForSource,
@@ -9,12 +10,13 @@ import { isDisconnectReason, isFailure } from '../facts/derived';
 import { noteLostPrimary } from '../handshake/lost-primary';
 import { type Connection, type Resource } from '../model/objects';
 import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
-import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { hasNode, type NodeMask, nodesOf } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
 import { endSession } from '../twopc/exchange';
 import { keepVoteForLostPeer } from '../twopc/keep-votes';
+import { becomes, comesIntoDoubt, goes } from './transitions';
 
-const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
+export const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
   change.devices.flatMap((node) =>
     node.peers.filter((peer) => peer.peerDevice.connection === link.connection),
   );
@@ -26,8 +28,9 @@ export function finishLink(change: StateChange, link: LinkChange): void {
   const to = link.new.cstate;
   const connectionLost = from === ConnectionState.Connected && to < ConnectionState.Connected;
   const byAccident = isFailure(to);
-  const isCutOff = connectionLost && (byAccident || isLeftInDoubt(change));
-  if (isCutOff && link.old.peerRole === Role.Primary && hasOtherPeer(change, link))
+  // After our own forced disconnect, writes were in flight as in a network failure.
+  const isCutOff = connectionLost && (byAccident || change.devices.some(comesIntoDoubt));
+  if (isCutOff && link.old.peerRole === Role.Primary && hasConnectedPeer(change))
     noteLostPrimary(connection, leftBehindNodes(change, link));
   const isGivenUp = to === ConnectionState.Disconnecting || to === ConnectionState.StandAlone;
   if (from !== to && (isGivenUp || (from >= ConnectionState.Connecting && isDisconnectReason(to))))
@@ -41,13 +44,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     const { onPeerAway } = resource.host.settings;
     if (onPeerAway && to === ConnectionState.TearDown) resource.soon(() => onPeerAway(connection));
   }
-  if (from !== to && to === ConnectionState.Connected) connection.lastReconnectTime = resource.time;
-  if (link.old.peerRole === Role.Primary && link.new.peerRole === Role.Secondary)
-    announceUnackedWrites(connection);
-  for (const { peerDevice, old, new: now } of peersOf(change, link)) {
-    if (now.repl === old.repl) continue;
-    if (now.repl === ReplicationState.WFBitMapS) setUnackedBitsForTarget(peerDevice);
-    if (now.repl === ReplicationState.WFBitMapT) setUnackedBitsForSource(peerDevice);
+  if (becomes(link, 'cstate', ConnectionState.Connected)) connection.lastReconnectTime = resource.time;
+  if (goes(link, 'peerRole', Role.Primary, Role.Secondary)) announceUnackedWrites(connection);
+  for (const peer of peersOf(change, link)) {
+    if (becomes(peer, 'repl', ReplicationState.WFBitMapS)) setUnackedBitsForTarget(peer.peerDevice);
+    if (becomes(peer, 'repl', ReplicationState.WFBitMapT)) setUnackedBitsForSource(peer.peerDevice);
   }
 }
 
@@ -66,21 +67,14 @@ export function forgetFormerConnections({ connections }: Resource): void {
     if (connection.now.cstate !== ConnectionState.Connected) connection.reconnect = false;
 }
 
-/** We have disconnected by force ourselves, so writes were in flight as in a network failure. */
-const isLeftInDoubt = ({ devices }: StateChange): boolean =>
-  devices.some((node) => node.old.disk === DiskState.UpToDate && node.new.disk === DiskState.Consistent);
-
 /** Another peer is connected, with which we can compare our position in the lost Primary's writes (engine.md 5.13). */
-const hasOtherPeer = (change: StateChange, link: LinkChange): boolean =>
-  change.links.some((other) => other !== link && other.new.cstate === ConnectionState.Connected);
+const hasConnectedPeer = ({ links }: StateChange): boolean =>
+  links.some((link) => link.new.cstate === ConnectionState.Connected);
 
 /** The peers that lost the Primary before we did: they are Outdated, since it kept writing without them. */
 function leftBehindNodes(change: StateChange, link: LinkChange): NodeMask {
-  let nodes = NO_NODES;
-  for (const other of change.links) {
-    const peers = peersOf(change, other);
-    if (other !== link && peers.length > 0 && peers.every((peer) => peer.old.pdsk === DiskState.Outdated))
-      nodes |= nodeBit(other.connection.peerNodeId);
-  }
-  return nodes;
+  const wasOutdated = (other: LinkChange): boolean =>
+    allOfSome(peersOf(change, other), (peer) => peer.old.pdsk === DiskState.Outdated);
+  const behind = change.links.filter((other) => other !== link && wasOutdated(other));
+  return nodesOf(behind.map(({ connection }) => connection));
 }

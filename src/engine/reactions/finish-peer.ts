@@ -27,6 +27,7 @@ import { markJoin } from '../send/transfer-log';
 import { expectAnswerTo, reviewExposedByPeer } from '../state/peer-reports';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
+import { enters, goes } from './transitions';
 
 /** Step 2. */
 export function finishReplication(peer: PeerDeviceChange): void {
@@ -51,9 +52,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange): bo
   noteFailedDisk(node, peer);
   const hasReconciled = endReconciliation(peer);
   if (isForcedBesideUs(node, peer)) compareAtNextState(peerDevice);
-  if (peer.old.repl === ReplicationState.Off && peer.new.repl > ReplicationState.Off) {
-    resumeActivityLog(node.device);
-  }
+  if (enters(peer, (repl) => repl > ReplicationState.Off)) resumeActivityLog(node.device);
   notePeerData(node, peer);
   reviewExposedByPeer(peer);
   reviewPostponedResyncs(node, peer);
@@ -65,8 +64,7 @@ const isForcedBesideUs = (node: DeviceChange, { old, new: next, link }: PeerDevi
   isStale(node.old.disk) &&
   isStale(old.pdsk) &&
   next.pdsk === DiskState.UpToDate &&
-  link.old.peerRole === Role.Secondary &&
-  link.new.peerRole === Role.Primary;
+  goes(link, 'peerRole', Role.Secondary, Role.Primary);
 
 function finishRunning(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
@@ -77,6 +75,6 @@ function finishRunning(node: DeviceChange, peer: PeerDeviceChange): void {
   if (isPausedSync(from) && isRunningSync(to)) resyncContinues(peerDevice);
   else if (isRunningSync(from) && isPausedSync(to)) resyncPaused(peerDevice);
   else if (from === ReplicationState.Established && isVerify(to)) initialiseVerify(peerDevice);
-  else if (isSync(to) && !isSync(from)) initialiseResync(peerDevice);
-  if (isSyncTarget(to) && !isSyncTarget(from) && node.device.backing) noteResyncStart(peerDevice);
+  else if (enters(peer, isSync)) initialiseResync(peerDevice);
+  if (enters(peer, isSyncTarget) && node.device.backing) noteResyncStart(peerDevice);
 }
