@@ -117,9 +117,8 @@ const awaitsUuid = (device: Device): boolean =>
 const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>
   connections
     .filter(({ now }) => now.cstate !== ConnectionState.StandAlone)
-    .sort(
-      (one, two) => Number(two.now.peerRole === Role.Primary) - Number(one.now.peerRole === Role.Primary),
-    );
+    .sort((one, two) => Number(isPrimaryPeer(two)) - Number(isPrimaryPeer(one)));
+const isPrimaryPeer = ({ now }: Connection): boolean => now.peerRole === Role.Primary;
 
 /** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `rejoinPeers` undoes it. Once per reload. */
 export function leavePeers(resource: Resource, done: (refusal: string | undefined) => void): void {
@@ -136,7 +135,7 @@ export function leavePeers(resource: Resource, done: (refusal: string | undefine
       );
       return done(missed && `it has lost ${missed.connection.name} before that peer was Outdated`);
     }
-    const isPrimary = connection.now.peerRole === Role.Primary;
+    const isPrimary = isPrimaryPeer(connection);
     disconnect(connection, { force: false, forReload: true, tag: 'reload' }, (code, infoTexts) => {
       const refusal = refusalText({ code, infoTexts });
       if (refusal === undefined) leave(rest);
@@ -166,7 +165,7 @@ function connectAgain(host: Host, resource: Resource, snapshot: ResourceSnapshot
   const isEnding = connections.some(({ now }) => now.cstate === ConnectionState.Disconnecting);
   runSteps(host, connectSteps(host, snapshot), () => {
     if (!isEnding) return done();
-    host.ports.scheduler.after(LOOK_AGAIN, { onTimer: () => connectAgain(host, resource, snapshot, done) });
+    resource.after(LOOK_AGAIN, () => connectAgain(host, resource, snapshot, done));
   });
 }
 
@@ -184,7 +183,7 @@ export function takeDown(
 ): void {
   const { name } = resource;
   if (resource.devices.some(({ io }) => io.lastIsClosing))
-    return void host.ports.scheduler.after(1, { onTimer: () => takeDown(host, resource, record, done) });
+    return void resource.after(1, () => takeDown(host, resource, record, done));
   runSteps(host, [requestStep(host, { command: 'secondary', resource: name, force: false })], ([refusal]) => {
     if (refusal !== undefined) return done(record, refusal);
     const last = recordOf(resource);
@@ -205,15 +204,13 @@ export function recordAfterLeaving<Record extends ResourceRecord>(
   record: Record,
 ): Record {
   const last = recordOf(resource);
-  const volumes = (record.volumes ?? []).map((volume, index) => ({
+  const { volumes: recorded = [], votes = [] } = record;
+  const volumes = recorded.map((volume, index) => ({
     ...volume,
     exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
   }));
-  return withVotes(
-    { ...record, volumes },
-    (record.votes ?? []).filter((node) => !hasNode(resource.leftOut, node)),
-    !hasGivenUpQuorum(resource),
-  );
+  const kept = votes.filter((node) => !hasNode(resource.leftOut, node));
+  return withVotes({ ...record, volumes }, kept, !hasGivenUpQuorum(resource));
 }
 
 /** The record for a crash during `leavePeers`, when it is unknown which peers were already left. */

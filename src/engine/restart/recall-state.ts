@@ -1,6 +1,7 @@
 /** Restores what a resource knew before a restart of its daemon, beyond what its meta-data hold. */
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { allOfSome } from '../all-of-some';
 import { noteDroppedWrite, noteOwedFlushError } from '../data/writes/own-cache';
 import { servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
@@ -82,7 +83,7 @@ export function recallSharedUuids({ devices }: Resource, record: ResourceRecord)
     if (recorded === undefined || !device.options.intentionalDiskless || device.exposedUuid !== 0n) continue;
     const servers = device.peerDevices.filter(servesData);
     const hasIt = ({ peerUuid }: PeerDevice): boolean => sameUuid(peerUuid, fromHex64(recorded));
-    if (servers.length === 0 || !servers.every(hasIt)) continue;
+    if (!allOfSome(servers, hasIt)) continue;
     recallExposedUuid(device, fromHex64(recorded));
     for (const server of servers) sendUuids(server, 0n);
   }
@@ -120,10 +121,10 @@ export function regainTiebreaker(resource: Resource): void {
     const tiebreakers = peerDevices.filter(
       (peer) => peer.now.repl !== ReplicationState.Off && !wantsBitmap(peer),
     );
-    return now.disk === DiskState.UpToDate && tiebreakers.length > 0 && tiebreakers.every(hasKeptOurVote);
+    return now.disk === DiskState.UpToDate && allOfSome(tiebreakers, hasKeptOurVote);
   };
   if (!resource.isPrimary && resource.leftDisks !== NO_NODES) return;
   const lacking = resource.devices.filter(({ now }) => !now.haveQuorum);
-  if (lacking.length > 0 && lacking.every(mayHaveIt))
+  if (allOfSome(lacking, mayHaveIt))
     changeState(resource, { tag: 'restart', forceRecalc: true, hadQuorum: true });
 }

@@ -3,6 +3,7 @@ import { type Hex64, type ResourceSnapshot, toHex64 } from '../../control/contra
 import { DiskState, Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
+import { allOfSome } from '../all-of-some';
 import { type BackingDevice } from '../disk/backing-device';
 import { servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
@@ -56,8 +57,7 @@ function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): 
 const resendsOnlyCopy = ({ io, now, peerDevices }: Device): boolean =>
   io.isResending &&
   now.disk !== DiskState.UpToDate &&
-  peerDevices.some(servesData) &&
-  peerDevices.filter(servesData).every(wasRestarted);
+  allOfSome(peerDevices.filter(servesData), wasRestarted);
 
 function volumeRecord(device: Device): VolumeRecord {
   const { minor, exposedUuid, backing, io } = device;

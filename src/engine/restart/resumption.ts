@@ -30,16 +30,21 @@ const LONGEST_HANG = 70_000;
 /** Milliseconds between two checks when no event arrives. */
 const LOOK = 100;
 
+/** `recalled`: the resource has the record's votes again. Later stages keep this: the set-up is skipped if a command has done it. */
+type SetUp = 'setting-up' | 'recalled';
 type Stage =
-  | { readonly kind: 'setting-up' | 'over' }
+  | { readonly kind: SetUp }
+  | { readonly kind: 'over'; readonly setUp: SetUp }
   | {
       readonly kind: 'waiting' | 'promoting';
+      readonly setUp: SetUp;
       readonly peersUntil: number;
       deadline: number;
       readonly lastDeadline: number;
       readonly done: (failure: string | undefined) => void;
     };
 type Waiting = Extract<Stage, { readonly peersUntil: number }>;
+const setUpOf = (stage: Stage): SetUp => ('setUp' in stage ? stage.setUp : stage.kind);
 
 /**
  * The peer responds, but the cluster has not yet agreed to the connection: other resources are ahead in the queue, or a disk that hangs on
@@ -54,7 +59,6 @@ export class Resumption {
   private readonly data: SameData;
   private readonly unsubscribe: () => void;
   private stage: Stage = { kind: 'setting-up' };
-  private hasRecalled = false;
   private hasPromoted = false;
   private timer: TimerHandle | undefined;
 
@@ -75,7 +79,7 @@ export class Resumption {
   /** What the next daemon resumes from, if this one crashes first. */
   get recordForCrash(): ResourceRecord {
     const { attachedAnew, mayHaveAgreedToPromotion: missedPromotion } = this.data;
-    const resource = this.hasRecalled ? this.resource : undefined;
+    const resource = setUpOf(this.stage) === 'recalled' ? this.resource : undefined;
     const voting = resource && { votes: votesOf(resource), leftDisks: nodesIn(resource.leftDisks) };
     return { ...this.record, ...voting, attachedAnew: [...attachedAnew], missedPromotion };
   }
@@ -112,7 +116,7 @@ export class Resumption {
         data.giveUp(`the disk of minor ${device.minor} has failed, and may lack unflushed writes`);
     }
     recallVotes(resource, this.record);
-    this.hasRecalled = true;
+    this.stage = { kind: 'recalled' };
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
     if (!this.wasPrimary || data.doubt !== undefined) return done();
     for (const device of resource.devices) if (data.isOnOwnDisk(device)) recallUpToDate(device);
@@ -130,6 +134,7 @@ export class Resumption {
     const now = this.host.ports.scheduler.now();
     this.stage = {
       kind: 'waiting',
+      setUp: setUpOf(this.stage),
       peersUntil: now + Math.min(patience, PEER_WAIT),
       deadline: now + patience,
       lastDeadline: now + patience + LONGEST_HANG,
@@ -172,15 +177,9 @@ export class Resumption {
     if (resource !== undefined && this.wasPrimary) recallSharedUuids(resource, this.record);
     this.look();
     const missing = data.missingPeers(resource, ConnectionState.Connected);
-    if (resource !== undefined && this.record.snapshot.devices.every(({ info }) => info.hasQuorum))
-      regainTiebreaker(resource);
     const now = this.host.ports.scheduler.now();
+    if (resource !== undefined) this.seekQuorum(stage, resource, now);
     this.decideIn(LOOK);
-    if (isOpen(this.record.snapshot)) for (const { link } of resource?.connections ?? []) link.turn?.hurry();
-    if (now >= stage.peersUntil && resource?.connections.some(isHeldUp))
-      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HANG));
-    // When quorum returns, the promotion takes a moment more.
-    if (this.waitsForQuorum(resource)) stage.deadline = Math.max(stage.deadline, now + PEER_WAIT);
     if (!isInUse(this.record.snapshot)) {
       // Until the peers are back, an open here could promote this node although a peer is Primary.
       if (missing.length === 0 || now >= stage.peersUntil) this.end(stage, undefined);
@@ -206,10 +205,18 @@ export class Resumption {
       if (unheard.length === 0 || now >= stage.peersUntil) this.promote(stage);
     }
   }
-  private waitsForQuorum(resource: Resource | undefined): boolean {
-    if (resource === undefined || !this.data.areDisksAttached) return false;
-    const lacksIt = resource.devices.some(({ now }) => !now.haveQuorum);
-    return resource.usesQuorum && resource.options.onNoQuorum === 'suspend-io' && lacksIt;
+  /** Asks for the tiebreaker's vote, hurries the handshakes, and extends the deadline while peers or quorum are worth waiting for. */
+  private seekQuorum(stage: Waiting, resource: Resource, now: number): void {
+    const { snapshot } = this.record;
+    const { connections, devices, options } = resource;
+    if (snapshot.devices.every(({ info }) => info.hasQuorum)) regainTiebreaker(resource);
+    if (isOpen(snapshot)) for (const { link } of connections) link.turn?.hurry();
+    if (now >= stage.peersUntil && connections.some(isHeldUp))
+      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HANG));
+    const suspends = resource.usesQuorum && options.onNoQuorum === 'suspend-io';
+    // When quorum returns, the promotion takes a moment more.
+    if (suspends && this.data.areDisksAttached && devices.some((device) => !device.now.haveQuorum))
+      stage.deadline = Math.max(stage.deadline, now + PEER_WAIT);
   }
   /** A peer that was UpToDate before the restart is not yet UpToDate and Established again. */
   private awaitsResync(resource: Resource): boolean {
@@ -230,8 +237,8 @@ export class Resumption {
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });
   }
-  private end({ done }: Waiting, failure: string | undefined): void {
-    this.stage = { kind: 'over' };
+  private end({ setUp, done }: Waiting, failure: string | undefined): void {
+    this.stage = { kind: 'over', setUp };
     this.timer?.cancel();
     this.unsubscribe();
     this.look();

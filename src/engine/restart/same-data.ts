@@ -6,15 +6,17 @@ import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot'
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { allOfSome } from '../all-of-some';
 import { type BackingDevice } from '../disk/backing-device';
 import { isDetached } from '../facts/data-trust';
 import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { wasRestarted } from '../facts/unflushed-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
-import { lineageOf, remembers, sameUuid } from '../model/lineage';
+import { lineageOf, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
 import { peerMayLackWrites } from '../facts/equal-uuids';
+import { hasDiverged } from '../model/refusals';
 import { isFarPromotion } from '../twopc/remote-vote';
 import { isBack } from './await-peer';
 import { hadUpToDatePeer, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
@@ -56,7 +58,8 @@ export class SameData {
   /** Why the data may have changed. */
   doubt: string | undefined;
   private seen: Resource | undefined;
-  private missedPromotions: number | undefined;
+  /** The resource's count when it was first seen. */
+  private missedPromotions = 0;
   /** For each minor whose users saw the data of the local disk. */
   private readonly attached = new Map<number, AttachedDisk>();
   /** The peers' disks that were attached anew, by `diskKey`. A restarted peer says so only in its first handshake. */
@@ -70,7 +73,7 @@ export class SameData {
 
   private get hasMissedPromotion(): boolean {
     const missed = this.seen?.twopc.missedPromotions ?? 0;
-    return this.before.missedPromotion === true || missed > (this.missedPromotions ?? 0);
+    return this.before.missedPromotion === true || missed > this.missedPromotions;
   }
   /** A peer that was promoted with our vote creates no new current UUID, so the next daemon could not tell. */
   get mayHaveAgreedToPromotion(): boolean {
@@ -94,11 +97,10 @@ export class SameData {
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
-  /** Continues without a failed disk if a peer has every completed write. That peer must then have the UUID that was exposed. */
+  /** Continues without a failed disk of `onOwnDisk` if a peer has every completed write. That peer must then have the exposed UUID. */
   doWithout(device: Device): boolean {
     const isSynchronous = device.resource.connections.every(({ options }) => options.protocol === 'C');
-    if (!this.isOnOwnDisk(device) || !hadUpToDatePeer(this.before, device.vnr) || !isSynchronous)
-      return false;
+    if (!hadUpToDatePeer(this.before, device.vnr) || !isSynchronous) return false;
     this.onOwnDisk = this.onOwnDisk.filter(({ minor }) => minor !== device.minor);
     this.attached.delete(device.minor);
     return true;
@@ -108,15 +110,14 @@ export class SameData {
     this.doubt ??= reason;
   }
   look(resource: Resource | undefined): void {
-    if (this.seen !== undefined && resource !== this.seen) this.doubt ??= 'it was taken down';
+    if (this.seen !== undefined && resource !== this.seen) this.giveUp('it was taken down');
     if (resource === undefined) return;
+    if (this.seen === undefined) this.missedPromotions = resource.twopc.missedPromotions;
     this.seen = resource;
-    this.missedPromotions ??= resource.twopc.missedPromotions;
-    if (this.hasMissedPromotion) this.doubt ??= 'a peer may have been promoted meanwhile';
-    for (const { now, name, refusal } of resource.connections) {
-      if (now.peerRole === Role.Primary) this.doubt ??= `${name || 'a peer'} was promoted meanwhile`;
-      if (refusal?.kind === 'split-brain' || refusal?.kind === 'unrelated-data')
-        this.doubt ??= 'a peer has different data';
+    if (this.hasMissedPromotion) this.giveUp('a peer may have been promoted meanwhile');
+    for (const peer of resource.connections) {
+      if (peer.now.peerRole === Role.Primary) this.giveUp(`${peer.name || 'a peer'} was promoted meanwhile`);
+      if (hasDiverged(peer)) this.giveUp('a peer has different data');
     }
     for (const device of resource.devices) {
       for (const peer of device.peerDevices)
@@ -133,13 +134,13 @@ export class SameData {
 
     const uuid = backing.superblock.currentUuid;
     const writtenByUsers = io.writtenSectors - io.resyncWrittenSectors;
-    const isTheSame = first !== undefined || isDiskOf(this.before, before, backing);
-    if (first === undefined && isTheSame)
+    if (first === undefined && isDiskOf(this.before, before, backing))
       this.attached.set(minor, { uuid, predecessor: predecessorOfUnused(device), written: writtenByUsers });
     // The unused UUID has been withdrawn.
     if (first?.predecessor !== undefined && sameUuid(uuid, first.predecessor)) first.uuid = uuid;
     if (now.disk < DiskState.Consistent && !this.getsOwnWritesBack(device)) return 'a peer has newer data';
-    if (first === undefined) return isTheSame ? undefined : `the disk of minor ${minor} has different data`;
+    if (first === undefined)
+      return this.attached.has(minor) ? undefined : `the disk of minor ${minor} has different data`;
     if (writtenByUsers !== first.written) return 'its disk was written to meanwhile';
     // Only this node's own promotion may change the current UUID.
     return sameUuid(uuid, first.uuid) || resource.isPrimary ? undefined : 'a peer has newer data';
@@ -153,10 +154,9 @@ export class SameData {
     const hasAll = (peer: PeerDevice): boolean =>
       (peerDiskOf(this.before, peer) === DiskState.UpToDate || peer.now.pdsk === DiskState.UpToDate) &&
       peer.connection.options.protocol === 'C' &&
-      peer.uuids !== undefined &&
       !peerSays(peer, UUID_FLAG.MAY_LACK_WRITES) &&
-      sameUuid(peer.uuids.currentUuid, this.attached.get(minor)?.uuid ?? 0n);
-    return sources.length > 0 && sources.every(hasAll);
+      reportsUuid(peer, this.attached.get(minor)?.uuid ?? 0n);
+    return allOfSome(sources, hasAll);
   }
   /** A node that writes without a diskless Primary creates a new current UUID first, and a Secondary exposes what its peers have. */
   private doubtOfPeers(device: Device): string | undefined {

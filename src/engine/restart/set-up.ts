@@ -45,7 +45,7 @@ function peerRequests(resource: string, connection: ConnectionSnapshot): Control
   const { peerNodeId, name, options, paths, peerDevices } = connection;
   const peer = { resource, peerNodeId };
   return [
-    { command: 'new-peer', ...peer, options: { ...options, ...(name !== '' && { _name: name }) } },
+    { command: 'new-peer', ...peer, options: { ...options, _name: name } },
     ...paths.map(({ local, remote }) => ({ command: 'new-path', ...peer, local, remote }) as const),
     ...peerDevices.flatMap(({ volume, options: given, info }): ControlRequest[] => [
       { command: 'peer-device-options', ...peer, volume, options: given, setDefaults: false },
@@ -94,8 +94,8 @@ export function diskSteps(
 
 /** Connects the peers that were connected or connecting in the snapshot, and are not now. */
 export function connectSteps(host: Host, { name: resource, connections }: ResourceSnapshot): Step[] {
-  const isWanted = (state: ConnectionState | undefined): boolean =>
-    state !== undefined && state > ConnectionState.Disconnecting;
+  const isWanted = (state: ConnectionState = ConnectionState.StandAlone): boolean =>
+    state > ConnectionState.Disconnecting;
   const now = host.resources.get(resource);
   return connections
     .filter(
