@@ -183,25 +183,25 @@ const RESYNC_PAUSES = [
 const differs = <T>(node: { readonly old: T; readonly new: T }, ...fields: (keyof T)[]): boolean =>
   fields.some((field) => node.old[field] !== node.new[field]);
 
-function changeEvents(change: StateChange): Draft[] {
-  const { resource, new: state, links, devices } = change;
-  const drafts: Draft[] = [];
+function resourceChangeEvents(change: StateChange): Draft[] {
+  const { resource, new: state } = change;
   const isFenced = isSuspendedByFencing(change, 'new');
-  if (differs(change, ...OF_RESOURCE) || isSuspendedByFencing(change, 'old') !== isFenced) {
-    const info = {
-      ...resourceInfo(resource, state, isFenced),
-      suspQuorum: state.suspQuorum || state.suspUuid,
-    };
-    drafts.push(resourceEvent(resource, 'change', info));
-  }
-  for (const node of links)
-    if (differs(node, 'peerRole', 'cstate'))
-      drafts.push(connectionEvent(node.connection, 'change', node.new));
-  for (const node of devices)
-    if (differs(node, 'disk', 'haveQuorum')) drafts.push(deviceEvent(node.device, 'change', node.new));
-  for (const node of devices)
-    for (const peer of node.peers)
-      if (differs(peer, 'pdsk', 'repl', ...RESYNC_PAUSES))
-        drafts.push(peerDeviceEvent(peer.peerDevice, 'change', peer.new, node.new));
-  return drafts;
+  if (!differs(change, ...OF_RESOURCE) && isSuspendedByFencing(change, 'old') === isFenced) return [];
+  const suspQuorum = state.suspQuorum || state.suspUuid;
+  return [resourceEvent(resource, 'change', { ...resourceInfo(resource, state, isFenced), suspQuorum })];
 }
+
+const changeEvents = (change: StateChange): Draft[] => [
+  ...resourceChangeEvents(change),
+  ...change.links
+    .filter((node) => differs(node, 'peerRole', 'cstate'))
+    .map((node) => connectionEvent(node.connection, 'change', node.new)),
+  ...change.devices
+    .filter((node) => differs(node, 'disk', 'haveQuorum'))
+    .map((node) => deviceEvent(node.device, 'change', node.new)),
+  ...change.devices.flatMap((node) =>
+    node.peers
+      .filter((peer) => differs(peer, 'pdsk', 'repl', ...RESYNC_PAUSES))
+      .map((peer) => peerDeviceEvent(peer.peerDevice, 'change', peer.new, node.new)),
+  ),
+];

@@ -70,13 +70,10 @@ export const connectionInfo = (
   connection: state.cstate,
   role: state.peerRole,
 });
-export const connectionStatistics = (connection: Connection): ConnectionStatistics => ({
+export const connectionStatistics = ({ options, io, resyncInFlight }: Connection): ConnectionStatistics => ({
   congested: false,
-  apInFlight:
-    connection.options.protocol === 'A'
-      ? connection.io.sentWrites.unconfirmedSectors
-      : connection.io.sentWrites.unackedSectors,
-  rsInFlight: connection.resyncInFlight,
+  apInFlight: options.protocol === 'A' ? io.sentWrites.unconfirmedSectors : io.sentWrites.unackedSectors,
+  rsInFlight: resyncInFlight,
 });
 
 export const deviceInfo = (device: Device, state: Readonly<DeviceState> = device.now): DeviceInfo => ({
@@ -86,25 +83,31 @@ export const deviceInfo = (device: Device, state: Readonly<DeviceState> = device
   open: device.openCount > 0,
   backingDevice: device.backing?.dataDisk.path ?? '',
 });
+const NO_DISK = {
+  superblock: { flags: 0, historyUuids: [] },
+  activityLog: { writes: 0 },
+  bitmapWriter: { bmWrites: 0 },
+  references: 0,
+  alSuspended: false,
+};
 export function deviceStatistics(device: Device): DeviceStatistics {
-  const { backing } = device;
+  const backing = device.backing ?? NO_DISK;
   const blocked = device.admission === 'waits' || (device.admission === 'open' && device.io.suspendCount > 0);
-  const history = backing?.superblock.historyUuids ?? [];
   return {
     size: device.size,
     read: device.io.readSectors,
     written: device.io.writtenSectors,
-    alWrites: backing?.activityLog.writes ?? 0,
-    bmWrites: backing?.bitmapWriter.bmWrites ?? 0,
+    alWrites: backing.activityLog.writes,
+    bmWrites: backing.bitmapWriter.bmWrites,
     upperPending: device.io.upperPending,
-    lowerPending: backing?.references ?? 0,
+    lowerPending: backing.references,
     upperBlocked: blocked,
     lowerBlocked: false,
-    alSuspended: backing?.alSuspended ?? false,
+    alSuspended: backing.alSuspended,
     exposedUuid: toHex64(device.exposedUuid),
     currentUuid: toHex64(currentUuidOf(device)),
-    diskFlags: (backing?.superblock.flags ?? 0) >>> 0,
-    historyUuids: history.map(toHex64),
+    diskFlags: backing.superblock.flags >>> 0,
+    historyUuids: backing.superblock.historyUuids.map(toHex64),
   };
 }
 
@@ -141,7 +144,8 @@ const NO_PROGRESS = {
   cSyncRate: 0,
 } as const;
 export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatistics {
-  const { device, io, uuids, slot } = peerDevice;
+  const { device, io, uuids } = peerDevice;
+  const slot = peerDevice.slot ?? { bitmapUuid: 0n, flags: 0 };
   // The tools compute the progress of a resync from this number, so it is then only what the resync has left to copy.
   const blocks = outOfSyncBits(peerDevice) + (isSync(peerDevice.now.repl) ? 0 : differingBlocks(peerDevice));
   const outOfSync = Math.min(blocks, device.backing?.bitmap.bits ?? 0);
@@ -152,8 +156,8 @@ export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatisti
     pending: io.pending,
     unacked: io.unacked,
     outOfSync: outOfSync * SECTORS_PER_BIT,
-    bitmapUuid: toHex64(slot?.bitmapUuid ?? 0n),
-    flags: (slot?.flags ?? 0) >>> 0,
+    bitmapUuid: toHex64(slot.bitmapUuid),
+    flags: slot.flags >>> 0,
     uuidFlags: Number((uuids?.flags ?? 0n) & 0xffffffffn),
     ...(isNew && uuids && { peerUuids: [uuids.currentUuid, uuids.historyUuids[0] ?? 0n].map(toHex64) }),
     ...NO_PROGRESS,
