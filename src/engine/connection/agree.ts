@@ -124,12 +124,9 @@ export function sendChallenge(connection: Connection): void {
   connection.link.sendData({ type: 'P_AUTH_CHALLENGE', volume: NO_VOLUME, challenge });
 }
 
-const same = (a: Uint8Array, b: Uint8Array): boolean => {
-  if (a.length !== b.length) return false;
-  let difference = 0;
-  for (let i = 0; i < a.length; i++) difference |= (a[i] ?? 0) ^ (b[i] ?? 0);
-  return difference === 0;
-};
+/** Takes the same time wherever the bytes differ. */
+const same = (a: Uint8Array, b: Uint8Array): boolean =>
+  a.length === b.length && a.reduce((difference, byte, i) => difference | (byte ^ (b[i] ?? 0)), 0) === 0;
 
 function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHALLENGE'>): AgreeStep {
   const { link } = connection;
@@ -188,7 +185,7 @@ export function sendProtocol(connection: Connection, update = false): void {
     afterSb1p: AFTER_SB[options.afterSb1pri],
     afterSb2p: AFTER_SB[options.afterSb2pri],
     connFlags: (connection.discardMyData ? CF.DISCARD_MY_DATA : 0) | (connection.dryRun ? CF.DRY_RUN : 0),
-    twoPrimaries: options.allowTwoPrimaries ? 1 : 0,
+    twoPrimaries: Number(options.allowTwoPrimaries),
     integrityAlg: options.dataIntegrityAlg,
   });
 }

@@ -75,11 +75,9 @@ export class BalancedPaths {
   }
   /** `giveUp` is called if every path has failed. */
   private retryLater(path: Path, giveUp: () => void): void {
-    const { options, resource } = this.connection;
-    const onTimer = (): void => this.establish(path);
-    const timer = resource.after(options.connectInt * 1000, onTimer);
+    const { options, resource, paths } = this.connection;
+    const timer = resource.after(options.connectInt * 1000, () => this.establish(path));
     this.states.set(path, { kind: 'failed', timer });
-    const { paths } = this.connection;
     if (!this.streams && paths.every((one) => this.states.get(one)?.kind === 'failed')) giveUp();
   }
   private secure(streams: EstablishedStreams): void {

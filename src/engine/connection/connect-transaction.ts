@@ -6,7 +6,7 @@ import { primaryCameBack } from '../handshake/lost-primary';
 import { changeWord } from '../model/change-words';
 import { keepOwnData } from '../model/connect-options';
 import { logLine } from '../model/object-log';
-import { type Connection } from '../model/objects';
+import { type Connection, type Resource } from '../model/objects';
 import { reconnect } from '../model/packet-handler';
 import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { arePrimariesIncapable, type ClusterChange } from '../model/twopc-state';
@@ -60,41 +60,36 @@ function attemptConnect(connection: Connection): void {
 
 function afterFailure(connection: Connection, code: number): void {
   const { resource, options } = connection;
-  const yields =
-    resource.isPrimary &&
-    resource.isSuspended &&
-    resource.options.onSuspendedPrimaryOutdated === 'force-secondary';
-  const retry = options.rrConflict === 'retry-connect' || yields;
-  const refused = code === StateCode.RefusedByPeer || code === StateCode.TwoPrimaries;
   if (code === StateCode.Timeout || code === StateCode.ConcurrentStateChange)
     return attemptAfter(connection, MIN_PAUSE + ownTurn(resource));
   if (code === StateCode.PrimaryReader) {
     noteRefusal(connection, { kind: 'held-open' });
     return attemptAfter(connection, RETRY_PAUSE);
   }
-  if (code === StateCode.TwoPrimaries) noteRefusal(connection, { kind: 'two-primaries' });
-  else if (refused || code === StateCode.HandshakeDisconnect)
-    noteRefusal(connection, { kind: 'refused-by-peer' });
-  if (code === StateCode.HandshakeRetry || (refused && retry)) {
-    // A handshake is retried for many reasons. One that found newer data has already demoted us (state/force-secondary.ts).
-    if (yields && refused) {
-      logLine(connection, 'warning', 'Remote node has more recent data; force secondary!');
-      forceSecondary(resource, { tag: 'connect-failed' });
-    }
+  if (code === StateCode.HandshakeRetry) {
     // Most often a resync with a third node has just changed a UUID, and the next try succeeds.
-    const isFirst = code === StateCode.HandshakeRetry && connection.link.repeatedHandshakes++ === 0;
+    const isFirst = connection.link.repeatedHandshakes++ === 0;
     return attemptAfter(connection, isFirst ? MIN_PAUSE + ownTurn(resource) : RETRY_PAUSE);
   }
-  if (code === StateCode.HandshakeDisconnect || refused) {
-    connection.link.sendData({ type: 'P_DISCONNECT', volume: NO_VOLUME });
-    setState(connection, { cstate: ConnectionState.Disconnecting }, { tag: 'connect-failed', hard: true });
-    return;
+  const refused = code === StateCode.RefusedByPeer || code === StateCode.TwoPrimaries;
+  if (!refused && code !== StateCode.HandshakeDisconnect) {
+    noteRefusal(connection, { kind: 'state-refused', code });
+    logLine(connection, 'info', `Failure to connect: ${stateCodeText(code) ?? '?'} (${code}); retrying`);
+    return void reconnect(connection);
   }
-  noteRefusal(connection, { kind: 'state-refused', code });
-  const text = `Failure to connect: ${stateCodeText(code) ?? '?'} (${code}); retrying`;
-  logLine(connection, 'info', text);
-  reconnect(connection);
+  noteRefusal(connection, { kind: code === StateCode.TwoPrimaries ? 'two-primaries' : 'refused-by-peer' });
+  if (refused && stepsDown(resource)) {
+    logLine(connection, 'warning', 'Remote node has more recent data; force secondary!');
+    forceSecondary(resource, { tag: 'connect-failed' });
+    return attemptAfter(connection, RETRY_PAUSE);
+  }
+  if (refused && options.rrConflict === 'retry-connect') return attemptAfter(connection, RETRY_PAUSE);
+  connection.link.sendData({ type: 'P_DISCONNECT', volume: NO_VOLUME });
+  setState(connection, { cstate: ConnectionState.Disconnecting }, { tag: 'connect-failed', hard: true });
 }
+
+const stepsDown = ({ isPrimary, isSuspended, options }: Resource): boolean =>
+  isPrimary && isSuspended && options.onSuspendedPrimaryOutdated === 'force-secondary';
 
 export function handshakeCommitted(connection: Connection): void {
   const { link } = connection;

@@ -138,13 +138,13 @@ export class EstablishStreams implements ConnectWaiter {
     if (path === undefined) return this.fail('no path');
     const { options, resource } = this.connection;
     const timeout = options.connectInt * 1000;
-    this.enter('connecting');
+    this.stage = 'connecting';
     this.attempt = resource.host.ports.network.connect(path.local, path.remote, timeout, this, options);
   }
   /** Waits a little, then checks that the peer has kept both streams too. */
   private waitForCrossing(): void {
     const { socketCheckTimeout, pingTimeout } = this.connection.options;
-    this.enter('checking');
+    this.stage = 'checking';
     this.setTimer((socketCheckTimeout || pingTimeout) * 100, () => {
       this.dropDead();
       const { data, control } = this.held;
@@ -160,7 +160,7 @@ export class EstablishStreams implements ConnectWaiter {
   private waitForIncoming(): void {
     const wait = this.connection.options.connectInt * 1000;
     const jitter = Math.floor(wait / 7) * (this.coin() ? 1 : -1);
-    this.enter('accepting');
+    this.stage = 'accepting';
     this.setTimer(wait + jitter, () => this.tryConnect());
     this.acceptNext();
   }
@@ -205,20 +205,17 @@ export class EstablishStreams implements ConnectWaiter {
 
   // --- helpers
 
-  private enter(stage: typeof this.stage): void {
-    if (this.stage !== 'stopped') this.stage = stage;
-  }
   private isNews(warning: 'address' | 'stranger'): boolean {
-    return !this.warnings.has(warning) && this.warnings.add(warning).size > 0;
+    const isNews = !this.warnings.has(warning);
+    this.warnings.add(warning);
+    return isNews;
   }
   private coin(): boolean {
     return this.connection.resource.host.ports.random.below(2) === 0;
   }
   private setTimer(delay: number, then: () => void): void {
     this.timer?.cancel();
-    this.timer = this.connection.resource.after(delay, () => {
-      if (this.stage !== 'stopped') then();
-    });
+    this.timer = this.connection.resource.after(delay, then);
   }
   /** `side`: whether the new stream was opened by us (active) or by the peer (passive). */
   private leaveOtherPath(path: Path, side: 'A' | 'P'): void {
@@ -235,7 +232,7 @@ export class EstablishStreams implements ConnectWaiter {
     this.held = {};
   }
   private finish(): void {
-    this.enter('stopped');
+    this.stage = 'stopped';
     this.timer?.cancel();
     this.attempt?.cancel();
     this.arriving.clear();

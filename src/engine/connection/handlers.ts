@@ -85,10 +85,12 @@ function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>): Handle
   const sized = adoptPostponedSizes(peerDevice, packet.current);
   if (sized !== 'ok') return sized;
   const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
-  const compare = (): void => resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
-  // A comparison that we start must follow our UUIDs, which may still be waiting to be stored.
-  if (next !== 'nothing' && (packet.flags & UUID_FLAG.RESYNC) === 0n) sendBehindUuids(peerDevice, compare);
-  else if (next !== 'nothing') compare();
+  if (next !== 'nothing') {
+    const compare = (): void => resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
+    // A comparison that we start must follow our UUIDs, which may still be waiting to be stored.
+    if ((packet.flags & UUID_FLAG.RESYNC) === 0n) sendBehindUuids(peerDevice, compare);
+    else compare();
+  }
   refreshDerivedState(peerDevice.resource, 'receive-uuids');
   reconcile(peerDevice.device);
   return 'ok';
@@ -110,11 +112,8 @@ function onCurrentUuid(peerDevice: PeerDevice, packet: PacketOf<'P_CURRENT_UUID'
 
 function receiveReplication(peerDevice: PeerDevice, { enable }: PacketOf<'P_ENABLE_REPLICATION'>): void {
   if (enable === 0) noteReplicationStopped(peerDevice);
-  setState(
-    peerDevice,
-    { replication: enable !== 0 },
-    { tag: 'enable-replication', hard: true, verbose: true },
-  );
+  const options = { tag: 'enable-replication', hard: true, verbose: true };
+  setState(peerDevice, { replication: enable !== 0 }, options);
 }
 
 const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [

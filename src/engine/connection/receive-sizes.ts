@@ -12,7 +12,8 @@ import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
 import { type HandlerResult, peerFault, reconnectBecause } from '../model/packet-handler';
 import { noteRefusal } from '../model/refusals';
-import { sendSizes } from '../send/announce';
+import { hasOurSizes, sendSizes, sizesPacket } from '../send/announce';
+import { maximumSize } from '../size/cluster-resize';
 import { persistSize, setSize } from '../size/persist-size';
 import { noteHandshakeResult } from '../twopc/exchange';
 
@@ -21,9 +22,8 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   const { diskSize, userSize, currentSize } = packet;
   // Sizes from an aborted attempt to connect are ignored: they come again with the next one.
   if (peerDevice.connection.now.cstate < ConnectionState.Connected && !peerDevice.inHandshake) return 'ok';
-  if ((diskSize > 0 && currentSize > diskSize) || (userSize > 0 && currentSize > userSize)) {
-    return refuse(peerDevice, 'Peer sent bogus sizes, disconnecting');
-  }
+  const limit = smallest([diskSize, userSize]);
+  if (limit > 0 && currentSize > limit) return refuse(peerDevice, 'Peer sent bogus sizes, disconnecting');
   const told = peerDevice.session.haveSizes ? sizes.cSize : 0;
   sizes.dSize = diskSize;
   sizes.uSize = userSize;
@@ -33,9 +33,9 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   sizes.blockSize = diskSize > 0 && BLOCK_SIZES.includes(blockSize) ? blockSize : 0;
   peerDevice.session.haveSizes = true;
   answerAfterResize(peerDevice);
-  warnOfDifferences(peerDevice);
-  adoptUserSize(peerDevice);
   if (device.backing === undefined) return adoptDiskless(peerDevice);
+  warnOfDifference(peerDevice, 'lower level device sizes', device.backing.maxSectors, diskSize);
+  adoptUserSize(peerDevice);
   if (!claimsMore(peerDevice)) return adoptWithDisk(peerDevice, told);
   return awaitsUuids(peerDevice) ? 'ok' : checkClaim(peerDevice, told, peerDevice.peerUuid);
 }
@@ -50,9 +50,11 @@ function answerAfterResize(peerDevice: PeerDevice): void {
   });
 }
 
+/** The size of the device if the size in use on the peer counts as agreed. That of a diskless peer never does. */
+const sizeWith = ({ device, sizes }: PeerDevice): number =>
+  determineSize(device, false, sizes.dSize > 0 ? sizes.cSize : 0);
 /** The peer uses a size that fits our disk, but exceeds what we know the other nodes to hold. */
-const claimsMore = ({ device, sizes }: PeerDevice): boolean =>
-  sizes.dSize > 0 && determineSize(device, false, sizes.cSize) > determineSize(device);
+const claimsMore = (peer: PeerDevice): boolean => sizeWith(peer) > determineSize(peer.device);
 /** A peer that connects or attaches sends its UUIDs after its sizes. */
 const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
   inHandshake ? !session.uuidsReceived : now.pdsk <= DiskState.Negotiating || now.pdsk === DiskState.DUnknown;
@@ -74,9 +76,9 @@ function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): 
 
 /** Tells the peer to use at most our size: it may not be connected to the node with the smallest disk. */
 function holdToOurSize(peerDevice: PeerDevice): void {
-  const { device, sizes } = peerDevice;
+  const { connection, device, sizes } = peerDevice;
   sizes.cSize = Math.min(sizes.cSize, device.size);
-  sendSizes(peerDevice, 0, device.size);
+  connection.link.sendData({ ...sizesPacket(peerDevice, 0), diskSize: device.size });
 }
 function passOnSmallerSize(from: PeerDevice): void {
   const { peerDevices, size } = from.device;
@@ -104,29 +106,20 @@ function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
   return 'ok';
 }
 
-function warnOfDifferences(peerDevice: PeerDevice): void {
-  const { device, sizes } = peerDevice;
-  const compare = (what: string, own: number, peer: number): void => {
-    if (own === 0 || peer === 0) return;
-    if (Math.abs(own - peer) * 8 <= Math.max(own, peer)) return;
+function warnOfDifference(peerDevice: PeerDevice, what: string, own: number, peer: number): void {
+  if (own > 0 && peer > 0 && Math.abs(own - peer) * 8 > Math.max(own, peer))
     logLine(peerDevice, 'warning', `Considerable difference in ${what}: ${own}s vs. ${peer}s`);
-  };
-  if (device.backing === undefined) return;
-  compare('lower level device sizes', device.backing.maxSectors, sizes.dSize);
-  if (peerDevice.inHandshake) {
-    compare('user requested size', device.diskOptions?.size ?? 0, sizes.uSize);
-  }
 }
 
 /** The configured size is the peer's from now on; in a handshake the smaller one, if both are configured. */
-function adoptUserSize({ device, sizes, inHandshake }: PeerDevice): void {
-  const { diskOptions } = device;
-  if (device.backing === undefined || diskOptions === undefined) return;
-  const own = diskOptions.size;
-  const size = inHandshake ? smallest([own, sizes.uSize]) : sizes.uSize;
+function adoptUserSize(peerDevice: PeerDevice): void {
+  const { device, sizes, inHandshake } = peerDevice;
   // A diskless peer without a size of its own has no say.
-  if (size === own || (sizes.uSize === 0 && sizes.dSize === 0)) return;
-  changeOptionsOfDisk(device, { size });
+  if (sizes.uSize === 0 && sizes.dSize === 0) return;
+  if (!inHandshake) return changeOptionsOfDisk(device, { size: sizes.uSize });
+  const own = device.diskOptions?.size ?? 0;
+  warnOfDifference(peerDevice, 'user requested size', own, sizes.uSize);
+  changeOptionsOfDisk(device, { size: smallest([own, sizes.uSize]) });
 }
 
 /** Returns the text for the log. */
@@ -141,16 +134,16 @@ export function notePeerDiskTooSmall(
 /** `told`: the size in the peer's previous P_SIZES; 0 = there was none. */
 function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const { device, sizes, now } = peerDevice;
-  const size = determineSize(device, false, sizes.dSize > 0 ? sizes.cSize : 0);
+  const size = sizeWith(peerDevice);
   const consistent = device.now.disk >= DiskState.Outdated;
   const joining = now.repl < ReplicationState.Established || now.pdsk === DiskState.Diskless;
   const lacksRoom = sizes.dSize > 0 && sizes.dSize < device.size;
   const holdsData = consistent || cutsOffOthers(peerDevice, size);
-  if (device.size > 0 && size < device.size && holdsData && (joining || lacksRoom)) {
+  if (size < device.size && holdsData && (joining || lacksRoom)) {
     sizes.maxSize = 0;
     return refuse(peerDevice, notePeerDiskTooSmall(peerDevice, size));
   }
-  const own = device.backing?.maxSectors ?? 0;
+  const own = maximumSize(device);
   if (!peerDevice.inHandshake && sizes.cSize > own) {
     const text = `Peer's size larger than my maximum capacity (${own} < ${sizes.cSize} sectors)`;
     const sized = { volume: device.vnr, available: own, needed: sizes.cSize };
@@ -158,11 +151,12 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
     return refuse(peerDevice, text);
   }
   const known = device.size;
+  const hasGrown = known > 0 && size > known;
   if (size !== device.size) resize(device, size);
   if (size < known && lacksRoom) passOnSmallerSize(peerDevice);
   if (peerDevice.inHandshake) {
     if (sizes.dSize > 0) expectNewStorage(peerDevice, Math.min(known, sizes.cSize));
-  } else if (known > 0 && size > known) {
+  } else if (hasGrown) {
     persistSize(device);
     // The peer may be attaching a disk with the old size, and what follows, above all a bitmap, has the new one.
     if (sizes.cSize !== size) sendSizes(peerDevice, 0);
@@ -170,7 +164,7 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   } else if (told > 0 && told < size && sizes.cSize === size) syncGrown(peerDevice);
   // The peer's disk returns with the size from before the others grew.
   else if (sizes.cSize < size && sizes.dSize >= size) sendSizes(peerDevice, 0);
-  if (known === 0 || size <= known) return 'ok';
+  if (!hasGrown) return 'ok';
   // The peer was sent our old size, and may not know all other nodes as we do: both bitmaps must have the same length.
   if (peerDevice.inHandshake) sendSizes(peerDevice, 0);
   tellOthers(peerDevice, known);
@@ -194,8 +188,7 @@ function syncGrown(peerDevice: PeerDevice): void {
 function tellOthers(peerDevice: PeerDevice, known: number): void {
   const { device } = peerDevice;
   for (const other of device.peerDevices) {
-    if (other === peerDevice || (other.now.repl < ReplicationState.Established && !other.inHandshake))
-      continue;
+    if (other === peerDevice || !hasOurSizes(other)) continue;
     if (exchangesBitmaps(other)) {
       connectAgain(other);
       continue;
@@ -211,18 +204,17 @@ const connectAgain = ({ connection }: PeerDevice): HandlerResult =>
   reconnectBecause(connection, 'The size changed during a bitmap exchange', 'info');
 
 /** Another connected disk is too small for `size`: the peer will have to shrink when those two connect. */
-function hasSmallerPeer(peerDevice: PeerDevice, size: number): boolean {
-  return peerDevice.device.peerDevices.some(
+const hasSmallerPeer = ({ peerDevices }: Device, size: number): boolean =>
+  peerDevices.some(
     ({ now, sizes }) => now.pdsk > DiskState.Diskless && sizes.maxSize > 0 && sizes.maxSize < size,
   );
-}
 
 function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   const { device, sizes, resource } = peerDevice;
   const size = sizes.cSize > 0 ? sizes.cSize : smallest([sizes.uSize, sizes.dSize]);
   if (size === 0 || size === device.size) return 'ok';
   const fromDiskless = sizes.dSize === 0;
-  if (device.size > 0 && (fromDiskless || hasSmallerPeer(peerDevice, size))) return 'ok';
+  if (device.size > 0 && (fromDiskless || hasSmallerPeer(device, size))) return 'ok';
   // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';
@@ -235,10 +227,10 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   return 'ok';
 }
 
-/** Sets the device's new size; blocks that a disk gains are set out of sync. */
-export function resize(device: Device, size: number): void {
+/** Sets a size other than the present one; blocks that a disk gains are set out of sync. */
+function resize(device: Device, size: number): void {
   const { host } = device.resource;
-  device.backing?.resizeBitmap(size, size > device.size || device.size === 0);
+  device.backing?.resizeBitmap(size, size > device.size);
   setSize(device, size);
   host.deviceResized(device);
   host.notices.deviceChanged(device);

@@ -15,11 +15,18 @@ import { catchUpFromBehind } from '../data/congestion/behind';
 import { finishResyncAsSource } from '../data/resync/resync-end';
 import { verifyTargetOf } from '../data/verify/verify-run';
 import { withholdsVote } from '../facts/vote';
-import { asDiskState, asRole } from '../model/change-words';
+import { asDiskState, asReplicationState, asRole } from '../model/change-words';
 import { takeStaged } from '../twopc/remote-edit';
 import { followTakenBackUuid, noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed, isStale } from '../facts/data-trust';
-import { isBitmapExchange, isStartingSync, isSync, isSyncTarget, peerSays } from '../facts/derived';
+import {
+  isBitmapExchange,
+  isStartingSync,
+  isSync,
+  isSyncSource,
+  isSyncTarget,
+  peerSays,
+} from '../facts/derived';
 import {
   attachesEquivalentData,
   disklessHandshake,
@@ -30,7 +37,7 @@ import {
 import { expectBitmap } from '../handshake/expect-bitmap';
 import { afterAbortedHandshake, syncHandshake } from '../handshake/sync-handshake';
 import { hex16, logLine } from '../model/object-log';
-import { type Connection, type PeerDevice } from '../model/objects';
+import { type Connection, type PeerDevice, type PeerDeviceState } from '../model/objects';
 import {
   giveUp,
   type HandlerResult,
@@ -85,8 +92,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     afterAbortedHandshake(peerDevice, announced.disk, announced.role);
     return 'ok';
   }
-  if (announced.disk > DiskState.Diskless && !peerDevice.options.bitmap)
-    return refuseClientWithDisk(peerDevice, announced.disk);
+  if (isClientWithDisk(peerDevice, announced)) return refuseClientWithDisk(peerDevice, announced.disk);
   // The UUIDs that each side compared crossed in transit; in a new handshake both compare the same ones.
   if (contradictsUs(peerDevice, announced))
     return reconnectBecause(peerDevice, 'Both sides are at the same end of a resync');
@@ -96,22 +102,21 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   const state = crossedSkippedSync(peerDevice, announced)
     ? { ...announced, disk: DiskState.UpToDate }
     : settleNegotiating(peerDevice, announced);
-  const attaches = !connecting && announced.disk === DiskState.Negotiating;
-  if (attaches && isOtherThanExposed(peerDevice, state.disk)) {
-    noteVolumeRefusal(peerDevice, 'not-exposed-data');
-    return reconnectBecause(peerDevice, 'Peer attaches other data than we work on');
+  if (!connecting) {
+    if (announced.disk === DiskState.Negotiating && isOtherThanExposed(peerDevice, state.disk)) {
+      noteVolumeRefusal(peerDevice, 'not-exposed-data');
+      return reconnectBecause(peerDevice, 'Peer attaches other data than we work on');
+    }
+    if (attachesEquivalentData(peerDevice, state.disk))
+      return reconnectBecause(peerDevice, 'Peer attaches our data under an earlier UUID', 'info');
+    if (isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   }
-  if (!connecting && attachesEquivalentData(peerDevice, state.disk))
-    return reconnectBecause(peerDevice, 'Peer attaches our data under an earlier UUID', 'info');
-  if (!connecting && isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   peerDevice.session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
-  if (connecting && announced.role === Role.Primary && announced.disk === DiskState.Diskless)
-    followTakenBackUuid(peerDevice);
-  // In a new resource no vote is stored yet, and the first UpToDate disk is the one that the operator has chosen.
-  const mayBeBehind = !connecting && peerDevice.device.vote.uuid !== 0n;
-  const improves = mayBeBehind && state.disk >= DiskState.Consistent && state.disk > peerDevice.reportedDisk;
-  if ((attaches || improves) && withholdsVote(peerDevice, state.disk, announced.role))
+  if (connecting) {
+    if (announced.role === Role.Primary && announced.disk === DiskState.Diskless)
+      followTakenBackUuid(peerDevice);
+  } else if (bringsStaleData(peerDevice, announced, state.disk))
     return reconnectBecause(peerDevice, 'Peer has data that may lack the last writes');
   noteReportedDisk(peerDevice, announced.disk);
   if (finishedByPeer(peerDevice, state)) return 'ok';
@@ -124,23 +129,37 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   return typeof staged === 'string' ? giveUp(connection) : apply(peerDevice, staged, announced);
 }
 
+export const isClientWithDisk = ({ options }: PeerDevice, { disk }: PeerState): boolean =>
+  disk > DiskState.Diskless && !options.bitmap;
+
 export function refuseClientWithDisk(peerDevice: PeerDevice, disk: DiskState): HandlerResult {
   logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${diskStateName(disk)}`);
   noteVolumeRefusal(peerDevice, 'client-has-disk');
   return giveUp(peerDevice.connection);
 }
 
+/** A connected peer attaches a disk, or reports a better one, that our stored vote speaks against. */
+function bringsStaleData(peerDevice: PeerDevice, announced: PeerState, disk: DiskState): boolean {
+  const { device, reportedDisk } = peerDevice;
+  // In a new resource no vote is stored yet, and the first UpToDate disk is the one that the operator has chosen.
+  const improves = device.vote.uuid !== 0n && disk >= DiskState.Consistent && disk > reportedDisk;
+  const attaches = announced.disk === DiskState.Negotiating;
+  return (attaches || improves) && withholdsVote(peerDevice, disk, announced.role);
+}
+
 /** Both sides wait in the same bitmap exchange state, or each took the other's bitmap as the reply to its own and became source. */
 const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
   conn === now.repl && (isBitmapExchange(conn) || conn === ReplicationState.SyncSource);
+
+const isInSync = ({ repl, pdsk }: PeerDeviceState): boolean =>
+  repl === ReplicationState.Established && pdsk === DiskState.UpToDate;
 
 /** Sent before the peer got our `new-current-uuid --clear-bitmap`, which makes a fresh disk UpToDate. */
 const crossedSkippedSync = (
   { now, session: { lastReplState }, reportedDisk, known }: PeerDevice,
   { disk }: PeerState,
 ): boolean =>
-  now.repl === ReplicationState.Established &&
-  now.pdsk === DiskState.UpToDate &&
+  isInSync(now) &&
   disk === DiskState.Inconsistent &&
   reportedDisk === DiskState.Inconsistent &&
   lastReplState <= ReplicationState.Established &&
@@ -205,9 +224,8 @@ export function expectedReplication({ now, device }: PeerDevice, { conn }: PeerS
 function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, connecting: boolean): Staged {
   const { now, device } = peerDevice;
   let repl = expectedReplication(peerDevice, announced);
-  const wasInSync = now.repl === ReplicationState.Established && now.pdsk === DiskState.UpToDate;
   const isLate =
-    wasInSync && state.disk === DiskState.Inconsistent && state.conn > ReplicationState.SyncSource;
+    isInSync(now) && state.disk === DiskState.Inconsistent && state.conn > ReplicationState.SyncSource;
   let pdsk = isLate ? DiskState.UpToDate : state.disk;
   const bothHaveDisks =
     peerDevice.session.uuidsReceived &&
@@ -226,50 +244,50 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     return 'retry';
   }
   if (bothHaveDisks && wantsHandshake(peerDevice, announced, connecting)) {
-    const attach =
-      !connecting &&
-      (peerDevice.session.attachAnswer === 'awaited' ||
-        device.now.disk === DiskState.Negotiating ||
-        announced.disk === DiskState.Negotiating);
+    const attach = !connecting && isAttachUnderWay(peerDevice, announced);
     const result = syncHandshake(peerDevice, state.disk, announced.role, attach);
-    const isRefused = typeof result === 'string';
     const negotiates = attach && device.now.disk === DiskState.Negotiating;
-    // An attaching peer may have reached a result and would wait for us, so a retry has to reconnect.
-    if (isRefused && (!attach || (result === 'retry' && !negotiates))) return result;
-    if (isRefused) pdsk = announced.disk;
-    if (negotiates) noteAttachAnswer(peerDevice, isRefused ? 'no-result' : result);
-    repl = isRefused || negotiates ? now.repl : result;
+    if (typeof result === 'string') {
+      // An attaching peer may have reached a result and would wait for us, so a retry has to reconnect.
+      if (!attach || (result === 'retry' && !negotiates)) return result;
+      if (negotiates) noteAttachAnswer(peerDevice, 'no-result');
+      pdsk = announced.disk;
+      repl = now.repl;
+    } else if (negotiates) {
+      noteAttachAnswer(peerDevice, result);
+      repl = now.repl;
+    } else repl = result;
   } else if (isDetached(device.now.disk) && connecting) {
     const verdict = disklessHandshake(peerDevice, state.disk);
-    if (verdict === 'retry' || verdict === 'disconnect') return verdict;
+    if (typeof verdict === 'string') return verdict;
     pdsk = verdict;
   } else if (staysOlder(peerDevice, state.disk)) {
     pdsk = DiskState.Outdated;
   } else if (announced.disk === DiskState.Diskless && connecting) {
     logLine(peerDevice, 'info', `peer's exposed UUID: ${hex16(peerDevice.peerUuid)}`);
   }
-
   return { repl, pdsk, resyncSuspPeer: announced.pausesResync, peerRole: announced.role };
 }
 
+/** Includes an attach of ours that ended before this peer answered, because we connected to our sync source meanwhile. */
+const isAttachUnderWay = ({ session, device }: PeerDevice, { disk }: PeerState): boolean =>
+  session.attachAnswer === 'awaited' ||
+  device.now.disk === DiskState.Negotiating ||
+  disk === DiskState.Negotiating;
+
 function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting: boolean): boolean {
-  const { now, device } = peerDevice;
-  if (connecting || peerDevice.session.considerResync) return true;
-  const established = now.repl === ReplicationState.Established;
-  const { conn } = announced;
-  // A late report of a full sync that we started too is ignored: another source may have finished it for us already.
-  if (established && isStartingSync(conn) && !peerDevice.session.startUnanswered) return true;
-  // The answer to our attach, which has already ended because we connected to our sync source meanwhile.
-  if (established && peerDevice.session.attachAnswer === 'awaited') return true;
+  const { now, session } = peerDevice;
+  if (connecting || session.considerResync) return true;
   const crashed = peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY);
   // A state that was sent before our resync began may arrive late, or repeat what both sides decided in the handshake. The resync that it
   // asks for is then already running.
   const underWay = isSync(now.repl) || now.repl === ReplicationState.WFBitMapS;
-  if (conn === ReplicationState.WFBitMapT && crashed && !underWay) return true;
-  if (!established) return now.repl === ReplicationState.Off;
-  if (device.now.disk === DiskState.Negotiating || announced.disk === DiskState.Negotiating) return true;
-  // Both attached at the same moment, so neither had a disk to negotiate with.
-  return now.pdsk === DiskState.Diskless;
+  if (announced.conn === ReplicationState.WFBitMapT && crashed && !underWay) return true;
+  if (now.repl !== ReplicationState.Established) return now.repl === ReplicationState.Off;
+  // A late report of a full sync that we started too is ignored: another source may have finished it for us already.
+  if (isStartingSync(announced.conn) && !session.startUnanswered) return true;
+  // A peer that we still take for Diskless: both attached at the same moment, so neither had a disk to negotiate with.
+  return isAttachUnderWay(peerDevice, announced) || now.pdsk === DiskState.Diskless;
 }
 
 /** Inside the connect transaction the result is staged until the commit (5.4). */
@@ -319,14 +337,13 @@ function tellPeerOfResync(peerDevice: PeerDevice, announced: PeerState): void {
 /** Our replication state is Behind (engine.md 10.9). */
 function followFromBehind(peerDevice: PeerDevice, peerRepl: number): HandlerResult {
   const { connection, resource } = peerDevice;
-  const { link } = connection;
   if (peerRepl === ReplicationState.Ahead) return 'ok';
-  if (peerRepl !== ReplicationState.SyncSource && peerRepl !== ReplicationState.PausedSyncS)
+  if (!isSyncSource(asReplicationState(peerRepl)))
     return reconnectBecause(peerDevice, 'The peer has left Ahead without a resync');
-  const { generation } = link;
+  const { generation } = connection.link;
   const readOn = pauseReading(connection);
   resource.soon(() => {
-    if (generation === link.generation) catchUpFromBehind(peerDevice, readOn);
+    if (generation === connection.link.generation) catchUpFromBehind(peerDevice, readOn);
   });
   return 'ok';
 }

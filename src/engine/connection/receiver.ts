@@ -12,7 +12,7 @@ import { logLine } from '../model/object-log';
 import { type Connection, type HostState } from '../model/objects';
 import { type HandlerResult, type HandlerTable, peerFault, type PeerFault } from '../model/packet-handler';
 import { noteRefusal } from '../model/refusals';
-import { type ErrnoCode, type Path } from '../ports';
+import { type ErrnoCode, type LogLevel, type Path } from '../ports';
 import { evaluateFencing } from '../roles/fencing';
 import { controlActivity, releasePingWaiters, startKeepAlive, watchSending } from '../send/keep-alive';
 import { runHelper } from '../send/run-helper';
@@ -90,7 +90,6 @@ export class Receiver {
   }
   private establish(connection: Connection): void {
     const { link } = connection;
-    if (link.phase !== 'establishing') return;
     const waiter: BalancedWaiter = {
       onEstablished: (streams) => this.awaitTurn(connection, streams),
       onCannotEstablish: (reason) => {
@@ -129,9 +128,8 @@ export class Receiver {
     link.cancelTimers();
     releasePingWaiters(connection);
     for (const path of connection.paths) if (path.established) this.notePath(connection, path, false);
-    if (connection.now.cstate > ConnectionState.TearDown) {
+    if (connection.now.cstate > ConnectionState.TearDown)
       setState(connection, { cstate: ConnectionState.NetworkFailure }, { tag: 'disconnected', hard: true });
-    }
     twopcConnectionLost(connection);
     endSession(connection);
     createUuidForLostPeer(connection, () => {
@@ -252,14 +250,15 @@ export class Receiver {
     connection.link.setTimer('data-wait', connection.resource.after(wait, onTimer));
   }
 
+  private reportClosed(connection: Connection, level: LogLevel, text: string): void {
+    logLine(connection, level, text);
+    if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerAway?.(connection);
+  }
   private onDataClosed(connection: Connection, error: ErrnoCode): void {
-    const expected = connection.link.expectsEnd || connection.now.cstate < ConnectionState.Connecting;
-    if (!expected) {
-      const text = error === 0 ? 'sock was shut down by peer' : 'sock was reset by peer';
-      logLine(connection, 'info', text);
-      if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerAway?.(connection);
-    }
     const { link, options } = connection;
+    const text = error === 0 ? 'sock was shut down by peer' : 'sock was reset by peer';
+    if (!link.expectsEnd && connection.now.cstate >= ConnectionState.Connecting)
+      this.reportClosed(connection, 'info', text);
     const fail = (): void => this.fail(connection, ConnectionState.BrokenPipe);
     if (link.phase !== 'running' && link.phase !== 'cleanup') this.retry(connection);
     else if (link.disconnect === 'asked') this.limitDataWait(connection, options.pingTimeout * 100, fail);
@@ -269,8 +268,7 @@ export class Receiver {
     if (connection.link.phase !== 'running') return this.retry(connection);
     // The data stream still holds the verdict on the disconnect, or its own end.
     if (connection.link.expectsEnd) return;
-    logLine(connection, 'warning', 'meta connection shut down by peer.');
-    if (connection.now.cstate === ConnectionState.Connected) this.host.settings.onPeerAway?.(connection);
+    this.reportClosed(connection, 'warning', 'meta connection shut down by peer.');
     const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);
     // We have refused the peer, and its P_DISCONNECT may still be in the data stream.
     if (connection.refusal !== undefined && connection.now.cstate === ConnectionState.Connecting)
@@ -341,17 +339,18 @@ export class Receiver {
   private dispatch(connection: Connection, reader: PacketReader): void {
     const row = (connection.capabilities.speaks84 ? this.rows84 : this.rows).get(reader.command);
     if (row === undefined) return;
-    const { name } = row;
-    const peerDevice = row.volume && connection.peerDevice(reader.volume);
     let result: HandlerResult;
     if (row.connection !== undefined) result = row.connection(connection, reader);
     else if (row.volume === undefined) {
       const where = reader.stream === 'data' ? 'data' : 'meta';
       const command = reader.command.toString(16).padStart(4, '0');
-      const text = `Unexpected ${where} packet ${name} (0x${command})`;
+      const text = `Unexpected ${where} packet ${row.name} (0x${command})`;
       result = peerFault(connection, 'unexpected-packet', text);
-    } else if (peerDevice === undefined) result = this.unknownVolume(connection, name, reader.volume);
-    else result = row.volume(peerDevice, reader);
+    } else {
+      const peerDevice = connection.peerDevice(reader.volume);
+      if (peerDevice === undefined) result = this.unknownVolume(connection, row.name, reader.volume);
+      else result = row.volume(peerDevice, reader);
+    }
     if (result === 'again') connection.link.postponePacket();
     else if (typeof result === 'object') this.breakOff(connection, result, reader.stream);
   }

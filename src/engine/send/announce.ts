@@ -6,6 +6,7 @@ import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
 import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
+import { type BackingDevice } from '../disk/backing-device';
 import { isInDoubt } from '../facts/data-trust';
 import {
   authoritativeNodes,
@@ -54,12 +55,19 @@ export function sendSyncParameters(peerDevice: PeerDevice): void {
     noteVerifyAlgorithm(connection, connection.options.verifyAlg);
 }
 
-/** `room`: the sectors to report in place of our disk's size, where other nodes allow less. */
-export function sendSizes(peerDevice: PeerDevice, ddsFlags: number, room?: number): void {
-  peerDevice.connection.link.sendData(sizesPacket(peerDevice, ddsFlags, room));
+/** The peer was sent our sizes on this connection, so it has to be told when they change. */
+export const hasOurSizes = ({ now, inHandshake }: PeerDevice): boolean =>
+  now.repl > ReplicationState.Off || inHandshake;
+
+/** The disk whose UUIDs the peers are told: from Negotiating on, and until it fails or detaches. */
+export const announcedBacking = ({ now, backing }: Device): BackingDevice | undefined =>
+  now.disk >= DiskState.Negotiating ? backing : undefined;
+
+export function sendSizes(peerDevice: PeerDevice, ddsFlags: number): void {
+  peerDevice.connection.link.sendData(sizesPacket(peerDevice, ddsFlags));
 }
 
-export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number, room?: number): PacketOf<'P_SIZES'> {
+export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number): PacketOf<'P_SIZES'> {
   const { connection, device } = peerDevice;
   const disk = device.backing;
   const blockSize = disk?.dataDisk.blockSize ?? device.options.blockSize;
@@ -67,7 +75,7 @@ export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number, room?: num
   return {
     type: 'P_SIZES',
     volume: device.vnr,
-    diskSize: room ?? disk?.maxSectors ?? 0,
+    diskSize: disk?.maxSectors ?? 0,
     userSize: device.diskOptions?.size ?? 0,
     currentSize: device.size,
     maxBioSize: largestRequest(device),
@@ -111,8 +119,7 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   const kept = device.now.haveQuorum && outOfSyncBits(peerDevice) === 0;
   if (unsent || (device.primaryLostQuorum && !kept)) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (syncTarget) flags |= UUID_FLAG.SYNC_TARGET;
-  const state = committedState(device.resource);
-  if (isStable(state, committedDevice(device), 'old')) flags |= UUID_FLAG.STABLE;
+  if (isStable(committedState(device.resource), committedDevice(device), 'old')) flags |= UUID_FLAG.STABLE;
   return flags;
 }
 
@@ -146,7 +153,7 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
     !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
   const isWanted = comparesReads(peer) || (device.mayLackWrites && peer.resource.usesQuorum);
   if (isAway && isNews && !isWanted) return false;
-  return slot.bitmapIndex >= 0 && slotBits(device, slot.bitmapIndex) > 0;
+  return slotBits(device, slot.bitmapIndex) > 0;
 }
 
 /**
@@ -166,6 +173,7 @@ function bitmapUuids(peerDevice: PeerDevice, superblock: Superblock09): Map<numb
   superblock.peers.forEach((slot, node) => {
     if (!isAnnounced(slot)) return;
     if (node === device.resource.nodeId) return void uuids.set(node, 0n);
+    if (slot.bitmapUuid !== 0n) return void uuids.set(node, slot.bitmapUuid);
     const peer = device.peerDeviceOf(node);
     const pulling =
       peer !== undefined &&
@@ -173,10 +181,10 @@ function bitmapUuids(peerDevice: PeerDevice, superblock: Superblock09): Map<numb
         (node !== peerDevice.peerNodeId && peer.now.repl === ReplicationState.WFBitMapT)) &&
       peer.uuids !== undefined &&
       !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
-    const differs = slot.bitmapUuid === 0n && differsByBitsOnly(peerDevice, slot, node);
+    const differs = differsByBitsOnly(peerDevice, slot, node);
     if (differs) noteAnnouncedOutOfSync(device, node);
     const isThird = peer !== undefined && peer !== peerDevice;
-    const bitmapUuid = slot.bitmapUuid || (isThird ? uuidKeptBy(peer, superblock) : 0n);
+    const bitmapUuid = isThird ? uuidKeptBy(peer, superblock) : 0n;
     uuids.set(node, bitmapUuid === 0n && (pulling || differs) ? UUID_NOT_IN_SYNC : bitmapUuid);
   });
   return uuids;
@@ -187,7 +195,8 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   const { device, connection } = peerDevice;
   if (connection.capabilities.speaks84)
     return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
-  if (device.backing === undefined || device.now.disk < DiskState.Negotiating) {
+  const superblock = announcedBacking(device)?.superblock;
+  if (superblock === undefined) {
     const nodes = withKeptVote(peerDevice, weak ?? weakNodes(committedDevice(device), 'old'));
     return sendCurrentUuid(peerDevice, device.exposedUuid, nodes);
   }
@@ -196,7 +205,6 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   const awaitsVote = confirms && device.now.disk === DiskState.UpToDate && device.vote.isStoring;
   if (hasUnstoredUuid(device) || awaitsVote)
     return sendWhenStored(peerDevice, () => sendUuids(peerDevice, extra, weak));
-  const { superblock } = device.backing;
   const { uuid, syncTarget } = resolvedCurrent(device, peerDevice);
   const flags = announcedFlags(peerDevice, syncTarget, extra);
   const dirtyBits = outOfSyncBits(peerDevice);
@@ -252,13 +260,13 @@ export function stateWord(peerDevice: PeerDevice): number {
     conn: now.repl > ReplicationState.Off ? now.repl : connection.now.cstate,
     disk: device.now.disk,
     peerDisk: now.pdsk,
-    suspUser: resource.now.suspUser || resource.now.suspQuorum || resource.now.suspUuid ? 1 : 0,
-    afterIsp: combinedDependency(now, device.now) ? 1 : 0,
-    peerIsp: now.resyncSuspPeer ? 1 : 0,
-    userIsp: now.resyncSuspUser ? 1 : 0,
-    suspNoData: resource.now.suspNoData ? 1 : 0,
-    suspFencing: resource.connections.some((other) => other.now.suspFencing) ? 1 : 0,
-    quorum: device.now.haveQuorum ? 1 : 0,
+    suspUser: Number(resource.now.suspUser || resource.now.suspQuorum || resource.now.suspUuid),
+    afterIsp: Number(combinedDependency(now, device.now)),
+    peerIsp: Number(now.resyncSuspPeer),
+    userIsp: Number(now.resyncSuspUser),
+    suspNoData: Number(resource.now.suspNoData),
+    suspFencing: Number(resource.connections.some((other) => other.now.suspFencing)),
+    quorum: Number(device.now.haveQuorum),
   });
 }
 export function sendState(peerDevice: PeerDevice): void {
@@ -289,8 +297,7 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
     connection.link.sendData({ type: 'P_ENABLE_REPLICATION_NEXT', volume: device.vnr, enable });
   }
   sendSizes(peerDevice, 0);
-  const primary = device.resource.isPrimary;
-  sendUuids(peerDevice, 0n, primary ? weakNodes(committedDevice(device), 'old') : undefined);
+  sendUuids(peerDevice, 0n, resource.isPrimary ? weakNodes(committedDevice(device), 'old') : undefined);
   sendState(peerDevice);
   noteInitialStateSent(peerDevice);
 }

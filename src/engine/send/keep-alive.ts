@@ -7,6 +7,7 @@ import { reconnect } from '../model/packet-handler';
 import { type StreamLevel } from '../model/peer-link';
 import { wakeStateWaiters } from '../model/waiters';
 import { setState } from '../state/transaction';
+import { whenAll } from '../when-all';
 
 /** Milliseconds. */
 const pingInterval = (connection: Connection): number => connection.options.pingInt * 1000;
@@ -16,8 +17,7 @@ export function startKeepAlive(connection: Connection): void {
   const { link } = connection;
   link.pingInFlight = undefined;
   link.answeredPingSentAt = -Infinity;
-  link.controlDeadline = connection.resource.time + pingInterval(connection);
-  arm(connection);
+  expectPacketWithin(connection, pingInterval(connection));
 }
 
 /** A packet arrived on the control stream, so the peer is alive. */
@@ -46,24 +46,26 @@ export function onPingAck(connection: Connection): void {
   const { link } = connection;
   const ping = link.pingInFlight;
   link.pingInFlight = undefined;
-  if (ping !== undefined) link.answeredPingSentAt = ping.sentAt;
   if (connection.peerDevices.some(({ device }) => device.io.leaseWaiters.length > 0))
     wakeStateWaiters(connection.resource);
-  releasePingWaiters(connection, ping?.waiters ?? 0);
-  if (link.pingWaiters.length > 0) return sendPing(connection);
-  link.controlDeadline = connection.resource.time + pingInterval(connection);
-  arm(connection);
+  if (ping !== undefined) {
+    link.answeredPingSentAt = ping.sentAt;
+    releasePingWaiters(connection, ping.waiters);
+  }
+  if (link.pingWaiters.length > 0) sendPing(connection);
+  else expectPacketWithin(connection, pingInterval(connection));
 }
 /** The first `count` of them, or all when the connection is going down. */
-export function releasePingWaiters(connection: Connection, count = Infinity): void {
-  const { link } = connection;
-  for (const run of link.pingWaiters.splice(0, count)) connection.resource.soon(run);
+export function releasePingWaiters({ link, resource }: Connection, count = Infinity): void {
+  for (const run of link.pingWaiters.splice(0, count)) resource.soon(run);
 }
 
 function sendPing(connection: Connection): void {
-  const { link } = connection;
   transmit(connection);
-  link.controlDeadline = connection.resource.time + pingPatience(connection);
+  expectPacketWithin(connection, pingPatience(connection));
+}
+function expectPacketWithin(connection: Connection, milliseconds: number): void {
+  connection.link.controlDeadline = connection.resource.time + milliseconds;
   arm(connection);
 }
 function transmit(connection: Connection): void {
@@ -74,10 +76,9 @@ function transmit(connection: Connection): void {
   link.sendControl({ type: 'P_PING', volume: NO_VOLUME });
 }
 function arm(connection: Connection): void {
-  const { link } = connection;
-  const wait = Math.max(0, link.controlDeadline - connection.resource.time);
+  const wait = Math.max(0, connection.link.controlDeadline - connection.resource.time);
   const timer = connection.resource.after(wait, () => onDeadline(connection));
-  link.setTimer('ping', timer);
+  connection.link.setTimer('ping', timer);
 }
 function onDeadline(connection: Connection): void {
   const { link } = connection;
@@ -93,12 +94,8 @@ export function checkPeers(resource: Resource, done: () => void): void {
   const peers = resource.connections.filter(
     (peer) => peer.now.cstate === ConnectionState.Connected && !isCongested(peer),
   );
-  let open = peers.length + 1;
-  const answered = (): void => {
-    if (--open === 0) done();
-  };
-  for (const peer of peers) requestPing(peer, answered);
-  resource.soon(answered);
+  if (peers.length === 0) resource.soon(done);
+  else whenAll(peers, requestPing, done);
 }
 
 /** An Ahead peer is not pinged: its answer would come over a congested link, and matters only under quorum. */

@@ -105,12 +105,10 @@ export const ackFlagsOf = (protocol: 'A' | 'B' | 'C'): number =>
 export function writeFlags(peerDevice: PeerDevice, request: WriteRequest, clearsBits = false): number {
   const { repl } = peerDevice.now;
   const { options, capabilities } = peerDevice.connection;
-  const { protocol } = options;
   const flags = DP.RW_SYNC | (request.fua ? DP.FUA : 0);
   const syncing = clearsBits || (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
-  if (!capabilities.asksForAcks)
-    return flags | ackFlagsOf(protocol) | (syncing && protocol === 'C' ? DP.MAY_SET_IN_SYNC : 0);
-  return flags | (syncing ? DP.MAY_SET_IN_SYNC | DP.SEND_WRITE_ACK : ackFlagsOf(protocol));
+  const setsInSync = syncing && (capabilities.asksForAcks || options.protocol === 'C');
+  return flags | (setsInSync ? DP.MAY_SET_IN_SYNC | DP.SEND_WRITE_ACK : ackFlagsOf(options.protocol));
 }
 
 const ZERO_CHUNK = new Uint8Array(1 << 20);

@@ -71,9 +71,10 @@ export function adoptAgreedSize(
   const { host } = resource;
   const grown = agreed.size > device.size;
   const resync = (agreed.ddsFlags & (DDS.NO_RESYNC | DDS.IN_TURNS)) !== DDS.NO_RESYNC;
+  const hasNewStorage = grown && resync;
   changeOptionsOfDisk(device, { size: agreed.userSize });
   if (agreed.size === device.size) return false;
-  backing?.resizeBitmap(agreed.size, grown && resync);
+  backing?.resizeBitmap(agreed.size, hasNewStorage);
   setSize(device, agreed.size);
   if (backing !== undefined) {
     logLine(device, 'info', 'Writing the whole bitmap, size changed');
@@ -82,7 +83,7 @@ export function adoptAgreedSize(
   host.deviceResized(device);
   host.notices.deviceChanged(device);
   if (grown && !resync) logLine(device, 'info', 'Resync of new storage suppressed with --assume-clean');
-  return grown && resync;
+  return hasNewStorage;
 }
 
 function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {
@@ -134,10 +135,10 @@ export const resyncsInTurns = ({ isPrimary, requiresCopies, connections }: Resou
  */
 export function largestSize({ device, ddsFlags }: ResizePlan, outcome: ClusterOutcome): number {
   const answered = Number(outcome.weakNodes);
-  const bold = (ddsFlags & DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE) !== 0;
-  const maximum = bold ? answered : Math.min(answered, Math.max(device.size, roomOnDetachedDisks(device)));
-  const { backing } = device;
-  if (backing === undefined || !misses(device, backing, outcome.reachable)) return maximum;
-  if (bold && maximum > device.size) logLine(device, 'warning', 'Resize forced while not fully connected!');
-  return bold || device.size === 0 ? maximum : Math.min(device.size, maximum);
+  const { backing, size } = device;
+  const missesDisk = backing !== undefined && misses(device, backing, outcome.reachable);
+  if ((ddsFlags & DDS.ASSUME_UNCONNECTED_PEER_HAS_SPACE) === 0)
+    return Math.min(answered, missesDisk && size > 0 ? size : Math.max(size, roomOnDetachedDisks(device)));
+  if (missesDisk && answered > size) logLine(device, 'warning', 'Resize forced while not fully connected!');
+  return answered;
 }
