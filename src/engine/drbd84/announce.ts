@@ -8,6 +8,7 @@ import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/line
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import {
+  announcedBacking,
   announcedFlags,
   noteAnnounced,
   noteInitialStateSent,
@@ -51,7 +52,7 @@ function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): Uui
     device.now.disk === DiskState.Negotiating ? KNOWN_FLAGS : KNOWN_FLAGS & ~UUID_FLAG.INCONSISTENT;
   const hasMore =
     inHandshake && device.now.disk >= DiskState.Consistent && (flags & UUID_FLAG.PRIMARY_LOST_QUORUM) !== 0n;
-  const isPrimary = resource.isPrimary;
+  const { isPrimary } = resource;
   // Before 8.4.7 a crashed Primary refuses a Primary that has not created a UUID yet.
   const mayBeRefused = inHandshake && (connection.agreedFeatures & FEATURE.WSAME) === 0;
   const leads =
@@ -71,8 +72,8 @@ function ownUuids(peerDevice: PeerDevice, extra: bigint, asSource: boolean): Uui
 /** Without a disk nothing is sent. */
 export function sendUuids(peerDevice: PeerDevice, extra = 0n, asSource = false): void {
   const { device, connection, now, uuids } = peerDevice;
-  if (device.backing === undefined || device.now.disk < DiskState.Negotiating) return;
-  const { superblock } = device.backing;
+  const superblock = announcedBacking(device)?.superblock;
+  if (superblock === undefined) return;
   const told = ownUuids(peerDevice, extra, asSource);
   connection.link.sendData({ type: 'P_UUIDS', volume: device.vnr, ...told });
   volumeOf(peerDevice).told = told;
@@ -94,7 +95,7 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   if (device.newUuid.isBeingStored) return;
   const current = currentUuidOf(device);
   const isKnown =
-    sameUuid(volumeOf(peerDevice).told?.current ?? 0n, current) ||
+    volumeOf(peerDevice).wasToldCurrent(current) ||
     (now.pdsk >= DiskState.Inconsistent && sameUuid(peerUuid, current));
   const isCompared = device.now.disk === DiskState.Negotiating || now.repl === ReplicationState.Off;
   const skips = (extra & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n;
@@ -105,7 +106,7 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
 /** After a skipped initial sync, each side knows without a P_STATE that the other is UpToDate. */
 export function noteSkippedSync(peerDevice: PeerDevice): void {
   const volume = volumeOf(peerDevice);
-  volume.stateWord = packState({ ...unpackState(volume.stateWord ?? 0), disk: DiskState.UpToDate });
+  volume.stateWord = packState({ ...unpackState(volume.stateWord), disk: DiskState.UpToDate });
 }
 
 const wordFor84 = (peerDevice: PeerDevice): number => (stateWord(peerDevice) & ~STATE_MASK.quorum) >>> 0;
@@ -128,13 +129,12 @@ export function sendState(peerDevice: PeerDevice, asTarget = false): void {
 export function sendStateIfNews(peerDevice: PeerDevice): void {
   const volume = volumeOf(peerDevice);
   const word = wordFor84(peerDevice);
-  const changed = word ^ (volume.stateWord ?? 0);
-  const before = unpackState(volume.stateWord ?? 0);
+  const changed = word ^ volume.stateWord;
   const { repl } = peerDevice.now;
   const isInferred = repl > ReplicationState.Established && repl !== ReplicationState.Ahead;
   const toldAlways = STATE_MASK.role | STATE_MASK.afterIsp | STATE_MASK.userIsp;
   const isNews = changed & (isInferred ? toldAlways : toldAlways | STATE_MASK.conn | STATE_MASK.disk);
-  if (isNews !== 0 || before.conn <= ReplicationState.Off) sendState(peerDevice);
+  if (isNews !== 0 || unpackState(volume.stateWord).conn <= ReplicationState.Off) sendState(peerDevice);
   else volume.stateWord = word;
 }
 

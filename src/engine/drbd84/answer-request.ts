@@ -56,7 +56,7 @@ function makeChange(connection: Connection, volumes: readonly PeerDevice[], word
   const { resource } = connection;
   const role = changedField(word, 'peer');
   const conn = changedField(word, 'conn');
-  const [refusal] = volumes.flatMap((peerDevice) => refusalOf(peerDevice, word) ?? []);
+  const refusal = volumes.map((peerDevice) => refusalOf(peerDevice, word)).find((code) => code !== undefined);
   if (refusal !== undefined) return refusal;
   const before = volumes.map((peerDevice) => ({
     peerDevice,

@@ -57,14 +57,8 @@ function adoptRates(peerDevice: PeerDevice, { resyncRate, controller }: PacketOf
 function receiveEarlyParameters(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARAM'>): HandlerResult {
   const { capabilities, options } = peerDevice.connection;
   const verifyAlg = capabilities.verifies ? packet.verifyAlg : options.verifyAlg;
-  const { csumsAlg } = options;
-  return receiveAlgorithms(peerDevice, {
-    ...packet,
-    type: 'P_SYNC_PARAM89',
-    verifyAlg,
-    csumsAlg,
-    controller: null,
-  });
+  const completed = { ...packet, verifyAlg, csumsAlg: options.csumsAlg, controller: null };
+  return receiveAlgorithms(peerDevice, { ...completed, type: 'P_SYNC_PARAM89' });
 }
 
 /** Two Primaries wrote to one block at the same time. DRBD 8.4 would pick one write; as in DRBD 9, the connection ends. */

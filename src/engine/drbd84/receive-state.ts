@@ -4,6 +4,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { type PacketOf } from '../../wire/packets';
 import {
   expectedReplication,
+  isClientWithDisk,
   parseState,
   type PeerState,
   refuseClientWithDisk,
@@ -38,8 +39,7 @@ const { Off, Established } = ReplicationState;
 export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
   const { connection, device } = peerDevice;
   const state = parseState(connection, packet.state);
-  if (state.disk > DiskState.Diskless && !peerDevice.options.bitmap)
-    return refuseClientWithDisk(peerDevice, state.disk);
+  if (isClientWithDisk(peerDevice, state)) return refuseClientWithDisk(peerDevice, state.disk);
   if (connection.now.cstate < ConnectionState.Connected) {
     if (stagedState(peerDevice.session) === undefined) return firstState(peerDevice, state);
     // A second state for one volume means that the peer has sent the first state of all its volumes.
@@ -59,10 +59,11 @@ function firstState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   if (handshakeOutcome(connection.peerDevices) === 'disconnect') return giveUp(connection);
   if (state.disk < DiskState.Negotiating) {
     notePeerUuids(peerDevice, undefined);
-    if (state.role === Role.Primary && state.conn <= Off) return 'ok';
-    // A diskless Primary sends no UUID. It stays connected only if it exposes ours.
-    if (state.role === Role.Primary)
+    if (state.role === Role.Primary) {
+      if (state.conn <= Off) return 'ok';
+      // A diskless Primary sends no UUID. It stays connected only if it exposes ours.
       notePeerUuids(peerDevice, uuidsOfCurrent(peerDevice.announced.currentUuid, 0n));
+    }
   }
   const outcome = decide(peerDevice, state, true);
   if (outcome === 'retry') return connectAgain(connection, 'The handshake has to be repeated');
@@ -80,9 +81,10 @@ function laterState(peerDevice: PeerDevice, state: PeerState): HandlerResult {
   noteReportedReplication(peerDevice, state.conn);
   if (state.conn === now.repl && isBitmapExchange(now.repl))
     return connectAgain(connection, 'Both sides are at the same end of a resync');
-  const isEnd = state.conn === Established && state.disk >= DiskState.Inconsistent;
-  if (isEnd && isSyncSource(now.repl)) targetReportedEnd(peerDevice, state.disk);
-  if (isEnd && now.repl === ReplicationState.VerifyT) verifyTargetOf(peerDevice)?.peerFinished();
+  if (state.conn === Established && state.disk >= DiskState.Inconsistent) {
+    if (isSyncSource(now.repl)) targetReportedEnd(peerDevice, state.disk);
+    if (now.repl === ReplicationState.VerifyT) verifyTargetOf(peerDevice)?.peerFinished();
+  }
   if (now.repl === Off && state.conn === Off) sendInitialParameters(peerDevice);
   const isAttaching = device.now.disk === DiskState.Negotiating;
   const peerAttaches = state.disk === DiskState.Negotiating;
@@ -130,11 +132,11 @@ function decide(peerDevice: PeerDevice, state: PeerState, compares: boolean): St
 }
 
 function peerDiskState({ now }: PeerDevice, disk: DiskState): DiskState {
-  if (disk < DiskState.Inconsistent) return disk;
+  if (disk <= DiskState.Inconsistent) return disk;
   // A state that the target sent before it got P_SYNC_UUID may arrive late.
   if (isSyncSource(now.repl)) return DiskState.Inconsistent;
   // Once connected, DRBD 8.4 makes an Outdated or Consistent disk UpToDate without reporting it, unless it is a sync target.
-  return disk === DiskState.Inconsistent ? disk : DiskState.UpToDate;
+  return DiskState.UpToDate;
 }
 
 /** A diskless Secondary accepts whatever data the only other disk holds. */

@@ -4,8 +4,9 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { NO_VOLUME } from '../../wire/features';
 import { DDS } from '../../wire/packets';
 import { stateToWire } from '../../wire/state-word';
+import { isBitmapExchange } from '../facts/derived';
 import { isStoringUuid } from '../facts/own-uuids';
-import { changedField, type ChangeWord, changeWord } from '../model/change-words';
+import { asReplicationState, changedField, type ChangeWord, changeWord } from '../model/change-words';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult, peerFault } from '../model/packet-handler';
@@ -33,9 +34,9 @@ export function requestChange(
   done: ChangeDone,
 ): void {
   const peerDevice = connection.peerDevice(change.volume);
-  const conn = changedField(word, 'conn');
+  const repl = asReplicationState(changedField(word, 'conn'));
   if (peerDevice !== undefined && peerDevice.now.repl > ReplicationState.Off) {
-    const offersResync = conn === ReplicationState.WFBitMapS || conn === ReplicationState.WFBitMapT;
+    const offersResync = isBitmapExchange(repl);
     // A resize and a resync both send our UUIDs, which must be stored first.
     if ((change.resize !== undefined || offersResync) && isStoringUuid(peerDevice.device))
       return done(StateCode.ConcurrentStateChange, []);
@@ -44,12 +45,12 @@ export function requestChange(
         return done(ErrorCode.NeedProtocol93, []);
       return requestResize(peerDevice, change.resize, done);
     }
-    const refusal = conn === undefined ? undefined : whyUnsafe(peerDevice, conn);
+    const refusal = whyUnsafe(peerDevice, repl);
     if (refusal !== undefined) return done(refusal.code, [refusal.text]);
-    const stopsEarly = conn === ReplicationState.VerifyS && peerDevice.io.verifyStop < peerDevice.device.size;
+    const stopsEarly = repl === ReplicationState.VerifyS && peerDevice.io.verifyStop < peerDevice.device.size;
     if (stopsEarly && !connection.capabilities.reportsEndOfVerify)
       return done(StateCode.NotSupported, ['A verify with a stop sector needs protocol 101\n']);
-    if (offersResync) return done(offerResync(peerDevice, conn), []);
+    if (offersResync) return done(offerResync(peerDevice, repl), []);
     if (changedField(word, 'disk') === DiskState.Negotiating) awaitAttachAnswer(peerDevice);
   }
   const requests = requestsFor(connection, change, word);

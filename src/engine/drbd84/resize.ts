@@ -57,24 +57,21 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   return 'ok';
 }
 
-function followSizes(
-  peerDevice: PeerDevice,
-  packet: PacketOf<'P_SIZES'>,
-  roomBefore: number | undefined,
-): void {
+function followSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>, roomBefore?: number): void {
   const { connection, device, sizes } = peerDevice;
   const { diskSize, userSize, currentSize, ddsFlags } = packet;
   const volume = volumeOf(peerDevice);
   const room = device.backing?.maxSectors;
   if (room === undefined) return volume.onSizes?.(StateCode.Success);
   // A diskless peer has the size that it took from us, or that of the disk which it will attach again.
-  const possible = Math.min(room, diskSize || sizes.maxSize || room);
+  const maxSize = diskSize || sizes.maxSize;
+  const possible = Math.min(room, maxSize || room);
   const size = userSize > 0 && userSize <= possible ? userSize : possible;
   if (size < device.size && size !== userSize) {
     logLine(peerDevice, 'error', notePeerDiskTooSmall(peerDevice, size));
     return void giveUp(connection);
   }
-  Object.assign(sizes, { dSize: diskSize, uSize: userSize, cSize: size, maxSize: diskSize || sizes.maxSize });
+  Object.assign(sizes, { dSize: diskSize, uSize: userSize, cSize: size, maxSize });
   const hasNewStorage = adoptAgreedSize(device, { size, userSize, ddsFlags });
   if (currentSize !== size || room !== roomBefore) sendSizes(peerDevice, ddsFlags);
   if (hasNewStorage) resyncNewStorage(peerDevice);

@@ -1,5 +1,6 @@
 /** What is kept about a DRBD 8.4 peer while its streams are up. */
 import { ConnectionState, Role } from '../../control/contract/states';
+import { sameUuid } from '../model/lineage';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult, pauseReading, reconnectBecause } from '../model/packet-handler';
 import { whenStateChanges } from '../model/waiters';
@@ -10,7 +11,7 @@ class VolumeSession {
   told: UuidSet | undefined;
   heard: UuidSet | undefined;
   /** Our state word when it was last sent, or found not worth sending. */
-  stateWord: number | undefined;
+  stateWord = 0;
   /** DRBD 8.4 has a role for each volume. */
   peerRole: Role = Role.Unknown;
   /** `heard` when our disk began to negotiate. The next UUIDs are the peer's answer. */
@@ -20,6 +21,9 @@ class VolumeSession {
 
   get attachAnswered(): boolean {
     return this.heard !== this.heardBeforeAttach;
+  }
+  wasToldCurrent(uuid: bigint): boolean {
+    return sameUuid(this.told?.current ?? 0n, uuid);
   }
 }
 

@@ -52,7 +52,7 @@ export function sendSyncUuid(peerDevice: PeerDevice): void {
   const { device, peerNodeId, connection } = peerDevice;
   const superblock = superblockOf(device);
   // The target ends with the current UUID that it was last told.
-  if (!sameUuid(volumeOf(peerDevice).told?.current ?? 0n, superblock.currentUuid)) sendUuids(peerDevice);
+  if (!volumeOf(peerDevice).wasToldCurrent(superblock.currentUuid)) sendUuids(peerDevice);
   const uuid = slotOf(superblock, peerNodeId).bitmapUuid;
   connection.link.sendData({ type: 'P_SYNC_UUID', volume: device.vnr, uuid });
 }
