@@ -122,7 +122,8 @@ test('a UUID that changes while the bitmap is being written is not stored before
     superblockWriter.sync();
   };
   change(0x10n, 0);
-  clock.soon({ run: () => change(0x20n, 1) });
+  const onceWriting = (): void => (disk.inFlight > 0 ? change(0x20n, 1) : clock.soon({ run: onceWriting }));
+  onceWriting();
   const stored = new Set<string>();
   while (clock.step()) {
     const { currentUuid } = decodeSuperblock09(disk.stable.subarray(layout.superblockByte));
