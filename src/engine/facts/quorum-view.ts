@@ -152,8 +152,8 @@ export function hasCopiesWithout(peer: PeerDevice, loses: 'node' | 'disk'): bool
 }
 
 /**
- * Why a diskless node with quorum may not be promoted. It counts the disks of its drbd.conf, and only a disk's meta-data name all that
- * vote. A peer with quorum, in turn, may count a disk that this node does not reach, and which the promotion outdates.
+ * Why a diskless node with quorum may not be promoted. Its drbd.conf may name fewer disks than their meta-data, so a single disk needs
+ * quorum of its own. A peer with quorum, in turn, may count a disk that this node does not reach, and which the promotion outdates.
  */
 export function whyNoDisklessPromotion(resource: Resource, reachable: NodeMask): string | undefined {
   if (!resource.usesQuorum) return undefined;
@@ -161,7 +161,7 @@ export function whyNoDisklessPromotion(resource: Resource, reachable: NodeMask):
     const disks = device.peerDevices.filter(
       (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),
     );
-    if (!disks.some(({ session }) => session.peerQuorate)) return NO_PEER_WITH_QUORUM;
+    if (disks.length === 1 && !disks.some(({ session }) => session.peerQuorate)) return NO_PEER_WITH_QUORUM;
     const { voters, present, copies } = tally([ownVote(device), ...disks.map(voteOf)]);
     const needed = votesNeeded(resource.options.quorumMinimumRedundancy, voters);
     if (copies < needed && present < voters)
