@@ -18,10 +18,7 @@ import {
 } from '../model/state-change';
 import { complement, nodesOf, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 import { awaitsPrecedence } from './far-primaries';
-
-/** The change makes a condition true, or false. */
-export const becomes = (holds: (side: Side) => boolean): boolean => holds('new') && !holds('old');
-export const ceases = (holds: (side: Side) => boolean): boolean => holds('old') && !holds('new');
+import { becomes, goesFrom, goesTo } from './transitions';
 
 /** I/O of the resource is suspended for any reason. */
 export function isSuspended(change: StateChange, side: Side): boolean {
@@ -49,6 +46,9 @@ export function hasAccessibleData(node: DeviceChange, side: Side): boolean {
 
 export const isPrimaryWithoutData = (change: StateChange, node: DeviceChange, side: Side): boolean =>
   change[side].role === Role.Primary && !hasAccessibleData(node, side);
+/** On any volume. */
+export const primaryLacksData = (change: StateChange, side: Side): boolean =>
+  change.devices.some((node) => isPrimaryWithoutData(change, node, side));
 
 /**
  * A peer has returned with the UUID that this diskless device exposes, and is about to report UpToDate; quorum returns a moment before
@@ -197,16 +197,12 @@ export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => open
 
 export const isOpenForWriting = ({ openCount, writable }: Device): boolean => openCount > 0 && writable;
 
-export const isPromotion = (change: StateChange): boolean =>
-  becomes((side) => change[side].role === Role.Primary);
-export const isDemotion = (change: StateChange): boolean =>
-  ceases((side) => change[side].role === Role.Primary);
+export const isPromotion = (change: StateChange): boolean => goesTo(change, 'role', Role.Primary);
+export const isDemotion = (change: StateChange): boolean => goesFrom(change, 'role', Role.Primary);
 
 /** The peer is promoted, or connects as Primary. */
-export const gainsPrimary = (link: LinkChange): boolean =>
-  becomes((side) => link[side].peerRole === Role.Primary);
-export const losesPrimary = (link: LinkChange): boolean =>
-  ceases((side) => link[side].peerRole === Role.Primary);
+export const gainsPrimary = (link: LinkChange): boolean => goesTo(link, 'peerRole', Role.Primary);
+export const losesPrimary = (link: LinkChange): boolean => goesFrom(link, 'peerRole', Role.Primary);
 
 export const hasAttached = (node: DeviceChange): boolean =>
   node.old.disk === DiskState.Attaching && node.new.disk >= DiskState.Negotiating;
@@ -223,7 +219,7 @@ export const atMostOutdated = (disk: DiskState): DiskState =>
   disk > DiskState.Outdated ? DiskState.Outdated : disk;
 
 export const getsEstablished = (peer: PeerDeviceChange): boolean =>
-  ceases((side) => peer[side].repl === ReplicationState.Off);
+  goesFrom(peer, 'repl', ReplicationState.Off);
 
 export const hasDisk = ({ repl, pdsk }: PeerDeviceState): boolean =>
   repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent;

@@ -1,6 +1,7 @@
 /** What follows a commit at once, with `now` and the cached values current. */
 import { ConnectionState } from '../../control/contract/states';
 import { stateCommitted } from '../data/writes/resume-requests';
+import { goes } from '../facts/transitions';
 import { type StateChange } from '../model/state-change';
 import { wakeStateWaiters } from '../model/waiters';
 import { needUuidForAbsentDisks } from '../state/need-new-uuid';
@@ -13,7 +14,6 @@ import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
 import { type Resource } from '../model/objects';
 import { whenAll } from '../when-all';
 import { storeVote } from '../uuid/store-vote';
-import { goes } from './transitions';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {

@@ -3,6 +3,7 @@ import { ReplicationState, DiskState, Role } from '../../control/contract/states
 import { goDiskless } from '../data/disk/attach-disk';
 import { isUnknownTo } from '../facts/data-trust';
 import { isDemotion, losesPrimary } from '../facts/derived';
+import { goes, goesTo } from '../facts/transitions';
 import { tryToGetResync } from '../handshake/get-resync';
 import { syncMetadata, writeBitmap } from '../model/meta-data';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
@@ -15,26 +16,23 @@ import { holdDeferred, setState } from '../state/transaction';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
 import { sendStateToAll } from './deferred-peer';
 import { trustCaughtUpPeers } from '../uuid/receive-uuids';
-import { becomes, goes } from './transitions';
+
+const { Diskless, Detaching, Failed, Inconsistent, Outdated, UpToDate } = DiskState;
 
 export function deferDevice(change: StateChange, node: DeviceChange): void {
   const { device } = node;
   if (isDemotion(change) || node.peers.some(({ link }) => losesPrimary(link))) writeBitmap(device);
   persistAgreedSize(node);
   followBlockSize(node);
-  if (becomes(node, 'disk', DiskState.Failed) || becomes(node, 'disk', DiskState.Detaching)) leaveDisk(node);
-  if (becomes(node, 'disk', DiskState.Diskless)) sendStateToAll(node);
-  if (goes(node, 'disk', DiskState.UpToDate, DiskState.Inconsistent)) sendStateToAll(node);
+  if (goesTo(node, 'disk', Failed) || goesTo(node, 'disk', Detaching)) leaveDisk(node);
+  if (goesTo(node, 'disk', Diskless) || goes(node, 'disk', UpToDate, Inconsistent)) sendStateToAll(node);
   if (node.peers.some((peer) => meetsDisklessPrimary(node, peer) === 'other-data')) tryToGetResync(device);
-  if (
-    node.peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.pdsk === DiskState.UpToDate)
-  )
+  if (node.peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.pdsk === UpToDate))
     trustCaughtUpPeers(device);
   reconcile(device);
   createUuidIfNeeded(change, node);
   syncMetadata(device);
-  if (change.new.role === Role.Primary && becomes(node, 'haveQuorum', false))
-    runHelper('quorum-lost', device);
+  if (change.new.role === Role.Primary && goesTo(node, 'haveQuorum', false)) runHelper('quorum-lost', device);
 }
 
 /**
@@ -44,20 +42,18 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
 function createUuidIfNeeded(change: StateChange, node: DeviceChange): void {
   const { device, old, new: now, peers } = node;
   if (change.new.role !== Role.Primary || !device.newUuid.isNeeded) return;
-  const regained = becomes(node, 'haveQuorum', true) && device.primaryLostQuorum;
-  const cameBack = old.disk < DiskState.Inconsistent && now.disk === DiskState.UpToDate;
+  const regained = goesTo(node, 'haveQuorum', true) && device.primaryLostQuorum;
+  const cameBack = old.disk < Inconsistent && now.disk === UpToDate;
   // Our failed disk may have stored the unannounced UUID, so a peer that has just become UpToDate must be told of it.
   const hasFollower =
-    device.known.unannouncedUuid !== undefined &&
-    peers.some((peer) => becomes(peer, 'pdsk', DiskState.UpToDate));
+    device.known.unannouncedUuid !== undefined && peers.some((peer) => goesTo(peer, 'pdsk', UpToDate));
   if (regained || cameBack || hasFollower) createNeededUuid(device);
 }
 
 /** A size counts as agreed once some disk is UpToDate. */
 function persistAgreedSize(node: DeviceChange): void {
-  const upToDate =
-    node.new.disk === DiskState.UpToDate || node.peers.some((peer) => peer.new.pdsk === DiskState.UpToDate);
-  if (upToDate && node.new.disk >= DiskState.Inconsistent) persistSize(node.device);
+  const upToDate = node.new.disk === UpToDate || node.peers.some((peer) => peer.new.pdsk === UpToDate);
+  if (upToDate && node.new.disk >= Inconsistent) persistSize(node.device);
 }
 
 function leaveDisk(node: DeviceChange): void {
@@ -66,8 +62,7 @@ function leaveDisk(node: DeviceChange): void {
     sendStateToAll(node);
     goDiskless(device);
   };
-  const asksFirst =
-    node.new.disk === DiskState.Failed && device.diskOptions?.onIoError === 'call-local-io-error';
+  const asksFirst = node.new.disk === Failed && device.diskOptions?.onIoError === 'call-local-io-error';
   if (!asksFirst) return leave();
   // The helper must finish before peers learn of the failure, and no other deferred action may overtake it.
   const release = holdDeferred(device.resource);
@@ -83,12 +78,11 @@ function leaveDisk(node: DeviceChange): void {
  */
 export function outdateBehindDisklessPeer(node: DeviceChange): void {
   const { device } = node;
-  if (node.old.haveQuorum || device.now.disk <= DiskState.Outdated || !node.peers.some(bringsUnknownUuid))
-    return;
-  setState(device, { disk: DiskState.Outdated }, { tag: 'connected', hard: true });
+  if (node.old.haveQuorum || device.now.disk <= Outdated || !node.peers.some(bringsUnknownUuid)) return;
+  setState(device, { disk: Outdated }, { tag: 'connected', hard: true });
 }
 
 const bringsUnknownUuid = ({ peerDevice: { device, peerUuid }, link, new: now }: PeerDeviceChange): boolean =>
   goes(link, 'peerRole', Role.Unknown, Role.Secondary) &&
-  now.pdsk === DiskState.Diskless &&
+  now.pdsk === Diskless &&
   isUnknownTo(device, peerUuid);

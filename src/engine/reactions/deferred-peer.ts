@@ -1,4 +1,4 @@
-/** Deferred actions of one peer device (engine.md 2.7 steps 2 and 4). */
+/** Deferred actions of the peer devices (engine.md 2.7 steps 2 to 4). */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sendBitmap, startFullSync } from '../data/resync/bitmap-exchange';
@@ -25,12 +25,12 @@ import {
   isSync,
   isSyncTarget,
   isVerify,
+  primaryLacksData,
 } from '../facts/derived';
 import { announcedUuidsChanged } from '../facts/own-uuids';
 import { hasWritesInLog } from '../facts/unflushed-writes';
 import { reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, writeBitmapLazily } from '../model/meta-data';
-import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { notePeersBits } from '../out-of-sync/peer-data';
 import { announceNeighbour } from '../out-of-sync/peers-in-sync';
@@ -40,23 +40,33 @@ import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { mayHaveMajorityWithClient } from '../facts/absent-disk';
-import { becomes, enters, goes } from './transitions';
+import { becomes, ceases, diskFails, enters, goes, goesTo } from '../facts/transitions';
 
-const { Off, Established } = ReplicationState;
+const { Off, Established, WFBitMapS } = ReplicationState;
 
 const isSyncOrVerify = (repl: ReplicationState): boolean => isSync(repl) || isVerify(repl);
 
-/** What steps 2 and 3 pass on to step 4. */
-export interface PeerOutlook {
-  readonly tellOthers: Set<PeerDevice>;
-  /** A Primary that has regained data. */
-  healed: boolean;
-  /** A Primary newly without data. */
-  lostData: boolean;
+export function deferPeerDevices(change: StateChange): void {
+  // The peer with which the initial sync was skipped. All other peers are sent our state, for this volume and the following ones.
+  let skipped: PeerDeviceChange | undefined;
+  const others: PeerDeviceChange[] = [];
+  for (const node of change.devices) {
+    for (const peer of node.peers) {
+      if (skipsInitialSync(node, peer)) skipped = peer;
+      clearAfterConnectWithoutResync(node, peer);
+    }
+    if (skipped !== undefined) others.push(...node.peers.filter((peer) => peer !== skipped));
+  }
+  for (const node of change.devices)
+    for (const peer of node.peers) deferPeerDevice(change, node, peer, others.includes(peer));
 }
 
+const skipsInitialSync = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
+  goes(node, 'disk', DiskState.Inconsistent, DiskState.UpToDate) &&
+  goes(peer, 'pdsk', DiskState.Inconsistent, DiskState.UpToDate);
+
 /** Step 2: connected (or the peer attached) and there was nothing to resync. */
-export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDeviceChange): void {
+function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   const { device } = node;
   const isNew = peer.old.repl === Off || peer.old.pdsk === DiskState.Diskless;
@@ -72,11 +82,11 @@ export function clearAfterConnectWithoutResync(node: DeviceChange, peer: PeerDev
 }
 
 /** Step 4. */
-export function deferPeerDevice(
+function deferPeerDevice(
   change: StateChange,
   node: DeviceChange,
   peer: PeerDeviceChange,
-  outlook: PeerOutlook,
+  needsState: boolean,
 ): void {
   const { peerDevice } = peer;
   const connected = (): boolean => peerDevice.connection.now.cstate === ConnectionState.Connected;
@@ -84,9 +94,8 @@ export function deferPeerDevice(
     if (connected()) sendUuids(peerDevice, flags);
   };
   if (sendsUuidsFirst(change, node, peer)) tellUuids(0n);
-  if (outlook.lostData) runHelper('pri-on-incon-degr', peerDevice);
-  const { WFBitMapS } = ReplicationState;
-  if (becomes(peer, 'repl', WFBitMapS) && peerDevice.now.repl === WFBitMapS) {
+  if (becomes((side) => primaryLacksData(change, side))) runHelper('pri-on-incon-degr', peerDevice);
+  if (goesTo(peer, 'repl', WFBitMapS) && peerDevice.now.repl === WFBitMapS) {
     setUnflushedOutOfSync(peerDevice);
     const stands = watchDecision(peerDevice);
     sendBehindUuids(
@@ -99,19 +108,18 @@ export function deferPeerDevice(
     sendUuids(peerDevice, 0n);
     sendState(peerDevice);
   }
-  const tellsState = sendsState(change, node, peer) || outlook.tellOthers.has(peerDevice);
+  const tellsState = sendsState(change, node, peer) || needsState;
   if (peer.new.repl !== peer.old.repl && isStartingSync(peer.new.repl)) startFullSync(peerDevice);
   syncPostponedStorage(node, peer);
   followPauses(node, peer);
   tellEndOfSync(node, peer);
   const hasUuidsToTell = node.device.backing !== undefined && peer.new.repl >= Established;
-  const becameUnstable = isStable(change, node, 'old') && !isStable(change, node, 'new');
-  if (becameUnstable && hasUuidsToTell) tellUuids(0n);
+  if (ceases((side) => isStable(change, node, side)) && hasUuidsToTell) tellUuids(0n);
   if (tellsState && connected()) sendState(peerDevice);
   if (offersResync(change, node, peer)) tellUuids(UUID_FLAG.GOT_STABLE);
   rotateAfterDiskLoss(change, node, peer);
   startRunning(peer);
-  if (isInSync(node, peer, 'new') && !isInSync(node, peer, 'old')) announceNeighbour(peerDevice);
+  if (becomes((side) => isInSync(node, peer, side))) announceNeighbour(peerDevice);
   if (isDemotedOutdated(node, peer)) tellUuids(UUID_FLAG.GOT_STABLE);
 }
 
@@ -166,10 +174,8 @@ const anyPause = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new
 
 /** Steps 4h (first half) and 4j. */
 function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
-  const { peerDevice } = peer;
-  const running = (repl: ReplicationState): boolean => isRunningSync(repl) || isVerify(repl);
-  const stopped = running(peer.old.repl) && !running(peer.new.repl);
-  if (stopped) resyncStopped(peerDevice);
+  const stopped = ceases((side) => isRunningSync(peer[side].repl) || isVerify(peer[side].repl));
+  if (stopped) resyncStopped(peer.peerDevice);
   const pausesChanged = anyPause(node, peer, 'old') !== anyPause(node, peer, 'new');
   const syncsChanged = isSync(peer.old.repl) !== isSync(peer.new.repl);
   if (stopped || pausesChanged || syncsChanged) reconsiderResyncAfter(node.device);
@@ -220,10 +226,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
   const peerFailed =
     (peer.old.pdsk >= DiskState.Outdated && peer.new.pdsk === DiskState.Failed) ||
     goes(peer, 'pdsk', DiskState.UpToDate, DiskState.Inconsistent);
-  const ownFailed =
-    node.old.disk > DiskState.Failed &&
-    node.new.disk === DiskState.Failed &&
-    change.new.role === Role.Primary;
+  const ownFailed = diskFails(node) && change.new.role === Role.Primary;
   // Writes in flight would complete without the peer, and there may be no later write to trigger the new UUID.
   const { Detaching, Diskless, UpToDate } = DiskState;
   const peerLeft =
@@ -233,7 +236,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
   // With our UUID the disk would be a voter again as soon as we are Secondary. After a reload it has to return without a resync.
   const leftOutdated =
     change.tag !== 'reload' &&
-    becomes(peer, 'repl', Off) &&
+    goesTo(peer, 'repl', Off) &&
     peer.new.pdsk === DiskState.Outdated &&
     mayHaveMajorityWithClient(device);
   if (peerFailed || ownFailed || peerLeft || leftOutdated) createNeededUuid(device);
@@ -242,10 +245,10 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
 /** Step 4o. */
 function startRunning(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
-  if (becomes(peer, 'repl', ReplicationState.VerifyS)) startVerify(peerDevice);
+  if (goesTo(peer, 'repl', ReplicationState.VerifyS)) startVerify(peerDevice);
   if (enters(peer, isSync)) {
     settleDifferences(peerDevice);
     beginResync(peerDevice);
   }
-  if (becomes(peer, 'peerReplication', true)) announcePeerReplication(peerDevice);
+  if (goesTo(peer, 'peerReplication', true)) announcePeerReplication(peerDevice);
 }

@@ -13,6 +13,7 @@ import {
   isPromotion,
   shouldReplicate,
 } from '../facts/derived';
+import { becomes, getsOutdated, goesTo } from '../facts/transitions';
 import { dropBitmapSlots } from '../model/device-disk';
 import { hex16, logLine } from '../model/object-log';
 import { type DeviceChange, type StateChange } from '../model/state-change';
@@ -27,7 +28,6 @@ import { forgetUnusedOnDisk, takeBackUnstored, takeBackOnDemotion } from '../uui
 import { finishLink, noteOutdatedFromAfar } from './finish-link';
 import { finishPeerDevice, finishReplication } from './finish-peer';
 import { updateMetadataFlags } from './metadata-flags';
-import { becomes, goes } from './transitions';
 
 export function finishChange(change: StateChange): void {
   const { resource } = change;
@@ -58,7 +58,7 @@ export function finishChange(change: StateChange): void {
 function finishDevice(node: DeviceChange): void {
   const { device } = node;
   reviewRestoredQuorum(node);
-  if (becomes(node, 'disk', DiskState.Diskless)) dropBitmapSlots(device);
+  if (goesTo(node, 'disk', DiskState.Diskless)) dropBitmapSlots(device);
   if (hasAttached(node) && device.backing)
     logLine(device, 'info', `attached to current UUID: ${hex16(currentUuidOf(device))}`);
 }
@@ -77,14 +77,14 @@ function finishRolesAndDisks(change: StateChange, node: DeviceChange): void {
 /** Step 9. */
 function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   const { device } = node;
-  if (node.old.disk < DiskState.Consistent && node.new.disk >= DiskState.Consistent && device.backing)
+  if (becomes((side) => node[side].disk >= DiskState.Consistent) && device.backing)
     setExposedUuid(device, device.backing.superblock.currentUuid, true);
   if (isDemotion(change)) {
     device.newUuid.withdraw();
     takeBackOnDemotion(device);
   }
   const isShared = sharesCurrentUuid(change, node);
-  const isOutdated = node.old.disk > DiskState.Outdated && node.new.disk === DiskState.Outdated;
+  const isOutdated = getsOutdated(node);
   if (isShared || isOutdated) takeBackUnstored(device);
   if (isShared) forgetUnusedOnDisk(device);
   if (isOutdated) noteOutdatedFromAfar(device.resource, change.new.farPrimaries);
@@ -97,7 +97,7 @@ const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolea
 /** Step 12. */
 function releaseRequests(change: StateChange): void {
   const { resource } = change;
-  if (becomes(change, 'failIo', true)) logLine(resource, 'info', 'Failing IOs');
+  if (goesTo(change, 'failIo', true)) logLine(resource, 'info', 'Failing IOs');
   if (change.devices.some((node) => failsRequests(change, node) && node.device.admission !== 'fails'))
     resource.soon(() => giveUpConfirmation(resource));
 }
@@ -107,6 +107,6 @@ function settleReconciliation(change: StateChange): void {
   const { resource } = change;
   if (change.devices.some(({ device }) => hasReconcileHold(device))) return;
   const { Consistent } = DiskState;
-  const doubted = change.devices.some((node) => goes(node, 'disk', Consistent, Consistent));
+  const doubted = change.devices.some((node) => node.old.disk === Consistent && node.new.disk === Consistent);
   if (doubted) resource.soon(() => askCluster(resource, 'lost-peer'));
 }

@@ -7,6 +7,7 @@ import {
   setUnackedBitsForTarget,
 } from '../data/writes/receive-writes';
 import { isDisconnectReason, isFailure } from '../facts/derived';
+import { comesIntoDoubt, goes, goesFrom, goesTo } from '../facts/transitions';
 import { noteLostPrimary } from '../handshake/lost-primary';
 import { type Connection, type Resource } from '../model/objects';
 import { type LinkChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
@@ -14,7 +15,6 @@ import { hasNode, type NodeMask, nodesOf } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
 import { endSession } from '../twopc/exchange';
 import { keepVoteForLostPeer } from '../twopc/keep-votes';
-import { becomes, comesIntoDoubt, goes } from './transitions';
 
 export const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
   change.devices.flatMap((node) =>
@@ -26,7 +26,7 @@ export function finishLink(change: StateChange, link: LinkChange): void {
   const { resource } = change;
   const from = link.old.cstate;
   const to = link.new.cstate;
-  const connectionLost = from === ConnectionState.Connected && to < ConnectionState.Connected;
+  const connectionLost = goesFrom(link, 'cstate', ConnectionState.Connected);
   const byAccident = isFailure(to);
   // After our own forced disconnect, writes were in flight as in a network failure.
   const isCutOff = connectionLost && (byAccident || change.devices.some(comesIntoDoubt));
@@ -44,11 +44,11 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     const { onPeerAway } = resource.host.settings;
     if (onPeerAway && to === ConnectionState.TearDown) resource.soon(() => onPeerAway(connection));
   }
-  if (becomes(link, 'cstate', ConnectionState.Connected)) connection.lastReconnectTime = resource.time;
+  if (goesTo(link, 'cstate', ConnectionState.Connected)) connection.lastReconnectTime = resource.time;
   if (goes(link, 'peerRole', Role.Primary, Role.Secondary)) announceUnackedWrites(connection);
   for (const peer of peersOf(change, link)) {
-    if (becomes(peer, 'repl', ReplicationState.WFBitMapS)) setUnackedBitsForTarget(peer.peerDevice);
-    if (becomes(peer, 'repl', ReplicationState.WFBitMapT)) setUnackedBitsForSource(peer.peerDevice);
+    if (goesTo(peer, 'repl', ReplicationState.WFBitMapS)) setUnackedBitsForTarget(peer.peerDevice);
+    if (goesTo(peer, 'repl', ReplicationState.WFBitMapT)) setUnackedBitsForSource(peer.peerDevice);
   }
 }
 

@@ -7,6 +7,7 @@ import { initialiseVerify, verifyEnded } from '../data/verify/verify-run';
 import { isStale } from '../facts/data-trust';
 import {
   gainsDisk,
+  getsEstablished,
   isAheadOrBehind,
   isBitmapExchange,
   isPausedSync,
@@ -17,6 +18,7 @@ import {
   isVerify,
   shouldReplicate,
 } from '../facts/derived';
+import { becomes, enters, goes } from '../facts/transitions';
 import { chosenAtConnect, resyncDifferingBlocks } from '../facts/verify-choice';
 import { noteFailedDisk, endReconciliation } from '../handshake/lost-primary';
 import { reviewPostponedResyncs } from '../handshake/resync-after-unstable';
@@ -27,13 +29,12 @@ import { markJoin } from '../send/transfer-log';
 import { expectAnswerTo, reviewExposedByPeer } from '../state/peer-reports';
 import { compareAtNextState } from '../twopc/exchange';
 import { noteResyncStart } from '../uuid/resync-uuids';
-import { enters, goes } from './transitions';
 
 /** Step 2. */
 export function finishReplication(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   if (gainsDisk(peer)) markJoin(peerDevice.resource);
-  if (!shouldReplicate(peer.old) && shouldReplicate(peer.new)) announceDagtag(peerDevice.connection);
+  if (becomes((side) => shouldReplicate(peer[side]))) announceDagtag(peerDevice.connection);
   const from = peer.old.repl;
   const to = peer.new.repl;
   if (from === to) return;
@@ -52,7 +53,7 @@ export function finishPeerDevice(node: DeviceChange, peer: PeerDeviceChange): bo
   noteFailedDisk(node, peer);
   const hasReconciled = endReconciliation(peer);
   if (isForcedBesideUs(node, peer)) compareAtNextState(peerDevice);
-  if (enters(peer, (repl) => repl > ReplicationState.Off)) resumeActivityLog(node.device);
+  if (getsEstablished(peer)) resumeActivityLog(node.device);
   notePeerData(node, peer);
   reviewExposedByPeer(peer);
   reviewPostponedResyncs(node, peer);

@@ -2,7 +2,7 @@
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import { becomes } from '../facts/derived';
+import { goesTo } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
 import { type Device, directlyConnected, ownNode, type PeerDevice, type Resource } from '../model/objects';
@@ -37,8 +37,7 @@ export function updateMembers(change: StateChange, options: ChangeOptions): void
   const { resource } = change;
   const isQuorate = change.devices.every((node) => node.new.haveQuorum);
   const members = (options.twopc !== true || isQuorate ? options.reachable : undefined) ?? resource.members;
-  const { Connected } = ConnectionState;
-  const joining = change.links.filter((link) => becomes((side) => link[side].cstate === Connected));
+  const joining = change.links.filter((link) => goesTo(link, 'cstate', ConnectionState.Connected));
   const joined = nodesOf(joining.map(({ connection }) => connection));
   noteLeftDisks(resource, joined, false);
   setMembers(resource, members | joined);
@@ -74,9 +73,8 @@ export function loadQuorum(device: Device, { members, flags }: Superblock09): vo
 /** Part of every commit. */
 export function reviewRestoredQuorum(node: DeviceChange): void {
   const { device } = node;
-  if ((!node.old.haveQuorum && node.new.haveQuorum) || node.new.disk < DiskState.UpToDate) {
-    if (node.old.disk >= DiskState.Negotiating) device.restoreQuorum = false;
-  }
+  const isVoid = goesTo(node, 'haveQuorum', true) || node.new.disk < DiskState.UpToDate;
+  if (isVoid && node.old.disk >= DiskState.Negotiating) device.restoreQuorum = false;
   // Once the device has quorum by itself, the quorum stored before the reboot no longer matters.
   if (node.new.quorum && node.new.disk >= DiskState.Negotiating) device.restoreQuorum = false;
 }

@@ -4,8 +4,9 @@
  * decides whether the UUID is then created.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { ceases, getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
+import { getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
 import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
+import { ceases, diskFails, goes, goesTo } from '../facts/transitions';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 
@@ -24,11 +25,10 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
   const { peerDevice } = peer;
   const from = peer.old.pdsk;
   const to = peer.new.pdsk;
-  if (peer.new.repl === ReplicationState.Ahead) {
-    if (peer.old.repl !== ReplicationState.Ahead) return true;
-    // The peer only confirms that it is Behind. Requesting a UUID would needlessly make the first write after the resync wait for a ping.
-    if (to === DiskState.Outdated && isKnownToBeOlder(peerDevice)) return false;
-  }
+  if (goesTo(peer, 'repl', ReplicationState.Ahead)) return true;
+  // The peer only confirms that it is Behind. Requesting a UUID would needlessly make the first write after the resync wait for a ping.
+  if (peer.new.repl === ReplicationState.Ahead && to === DiskState.Outdated && isKnownToBeOlder(peerDevice))
+    return false;
   if (!isPrimary(change)) return false;
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
   const stopsGettingWrites =
@@ -47,12 +47,9 @@ function asksForNewUuid(change: StateChange, node: DeviceChange): boolean {
   if (isPrimary(change) && hasAccessibleData(node, 'new')) {
     // Our disk was lost while no other disk was known to be UpToDate.
     if (!hasAccessibleData(node, 'old') && isLostDiskCurrent(node.device)) return true;
-    const from = node.old.disk;
-    const to = node.new.disk;
-    if (from > DiskState.Failed && to === DiskState.Failed) return true;
-    if (from >= DiskState.Inconsistent && to < DiskState.Inconsistent) return true;
+    if (diskFails(node) || ceases((side) => node[side].disk >= DiskState.Inconsistent)) return true;
     // A write has failed under `on-io-error pass_on`, and we may crash before the disk has stored that it is Inconsistent.
-    if (from === DiskState.UpToDate && to === DiskState.Inconsistent) return true;
+    if (goes(node, 'disk', DiskState.UpToDate, DiskState.Inconsistent)) return true;
   }
   return isPromotion(change);
 }

@@ -2,7 +2,6 @@
 import { StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
-  becomes,
   isAheadOrBehind,
   isBitmapExchange,
   isOrBecomesAnyTarget,
@@ -11,6 +10,7 @@ import {
   isSyncTarget,
   isVerify,
 } from '../facts/derived';
+import { becomes, enters, getsOutdated, goes } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
@@ -47,23 +47,19 @@ function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChan
     becomes((side) => peer[side].repl > Established && disk(side) < DiskState.Inconsistent);
   if (beginsToSyncWithout((side) => node[side].disk)) return StateCode.NoLocalDisk;
   if (beginsToSyncWithout((side) => peer[side].pdsk)) return StateCode.NoRemoteDisk;
-  const outdates = node.old.disk > DiskState.Outdated && node.new.disk === DiskState.Outdated;
-  return outdates && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : undefined;
+  return getsOutdated(node) && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : undefined;
 }
 
 /** Engine.md 2.5, last paragraph. */
 function mayBeOutdated(change: StateChange, node: DeviceChange): boolean {
-  if (change.new.role === Role.Primary) {
+  if (change.new.role === Role.Primary)
     return node.peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.new.repl === WFBitMapT);
-  }
   const primary = node.peers.find((peer) => peer.link.new.peerRole === Role.Primary && peer.new.repl > Off);
   if (primary === undefined) return true;
   // One of two Primaries does not reach us.
-  const leaves = change.links.some(
-    (link) => link.old.peerRole === Role.Primary && link.new.peerRole === Role.Unknown,
-  );
+  const leaves = change.links.some((link) => goes(link, 'peerRole', Role.Primary, Role.Unknown));
   if (leaves || change.new.farPrimaries !== NO_NODES) return true;
-  const connects = primary.old.repl === Off && primary.new.repl === Established;
+  const connects = goes(primary, 'repl', Off, Established);
   const becomesTarget = node.peers.some((peer) => isOrBecomesAnyTarget(peer.new.repl));
   return (connects && primary.new.pdsk === DiskState.Diskless) || becomesTarget;
 }
@@ -73,7 +69,7 @@ function replicationRules(peer: PeerDeviceChange): StateCode | undefined {
   const from = peer.old.repl;
   const to = peer.new.repl;
   const { connection } = peer.peerDevice;
-  if (isVerify(to) && !isVerify(from)) {
+  if (enters(peer, isVerify)) {
     if (connection.options.verifyAlg === '') return StateCode.NoVerifyAlgorithm;
     // The peer was never connected.
     if (connection.agreedProtocol === 0) return StateCode.NotSupported;

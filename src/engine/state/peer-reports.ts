@@ -2,6 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isDetached } from '../facts/data-trust';
 import { isStartingSync } from '../facts/derived';
+import { goes } from '../facts/transitions';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
 import { type PeerDeviceChange } from '../model/state-change';
@@ -20,7 +21,7 @@ export function noteExposedByPeer({ session }: PeerDevice, uuid: bigint): void {
 export function reviewExposedByPeer({ peerDevice, link, old, new: now }: PeerDeviceChange): void {
   const { session, uuids } = peerDevice;
   // A Secondary takes newer UUIDs without reporting them, so its last report is void on promotion.
-  if (link.old.peerRole === Role.Secondary && link.new.peerRole === Role.Primary) session.primaryWorksOn = 0n;
+  if (goes(link, 'peerRole', Role.Secondary, Role.Primary)) session.primaryWorksOn = 0n;
   // A Primary's last UUIDs may describe an out-of-date disk that it has now lost: its exposed UUID counts instead.
   const isLost = old.pdsk > DiskState.Failed && old.pdsk < DiskState.Consistent && isDetached(now.pdsk);
   if (isLost && link.new.peerRole === Role.Primary && uuids !== undefined && session.primaryWorksOn !== 0n)

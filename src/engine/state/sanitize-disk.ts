@@ -11,9 +11,10 @@ import {
   mayReturnToUpToDate,
   diskStateFromMetadata,
 } from '../facts/data-trust';
-import { ceases, gainsPrimary, getsEstablished, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import { gainsPrimary, getsEstablished, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
 import { reportedBitmapUuid } from '../facts/node-data';
+import { ceases, goes } from '../facts/transitions';
 import { reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import {
@@ -66,7 +67,7 @@ function hasAttachedEqual({ peerDevice, old, new: now }: OpenPeerDeviceChange): 
 
 /** S19 to S21: our disk becomes UpToDate beside an UpToDate peer, or when a resync was aborted before it began. */
 export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  const brokenOff = peer.old.repl === ReplicationState.WFBitMapT && peer.new.repl === ReplicationState.Off;
+  const brokenOff = goes(peer, 'repl', ReplicationState.WFBitMapT, ReplicationState.Off);
   if (brokenOff && node.new.disk === DiskState.Outdated && !awaitsResync(node)) {
     const good = node.peers.some(
       (other) =>
@@ -76,13 +77,13 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
   }
   if (node.new.disk !== DiskState.Consistent) return;
   if ((getsEstablished(peer) || endsDoubt(node, peer)) && raiseDisk(node.device, 'meta-data')) return;
-  if (peer.old.pdsk === DiskState.Consistent && peer.new.pdsk === DiskState.UpToDate && isPeerStable(peer))
+  if (goes(peer, 'pdsk', DiskState.Consistent, DiskState.UpToDate) && isPeerStable(peer))
     raiseDisk(node.device, 'equal-peer');
 }
 
 /** A diskless Primary with other data is demoted, or the last disk that could have been newer has connected. */
 function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDeviceChange): boolean {
-  const isDemoted = link.old.peerRole === Role.Primary && link.new.peerRole === Role.Secondary;
+  const isDemoted = goes(link, 'peerRole', Role.Primary, Role.Secondary);
   if (isDemoted && pdsk === DiskState.Diskless) return !mayReturnToUpToDate(node, 'old');
   return ceases((side) => hasSeenNewerData(node, side));
 }
@@ -104,7 +105,7 @@ export function meetsDisklessPrimary(
   node: DeviceChange,
   peer: PeerDeviceChange,
 ): 'our-data' | 'other-data' | undefined {
-  const connects = peer.link.old.peerRole === Role.Unknown && peer.link.new.peerRole === Role.Primary;
+  const connects = goes(peer.link, 'peerRole', Role.Unknown, Role.Primary);
   if (!connects || !isDetached(peer.new.pdsk) || node.new.disk < DiskState.Negotiating) return undefined;
   return hasPeersCurrentUuid(node, peer) && !awaitsResync(node) ? 'our-data' : 'other-data';
 }
@@ -158,12 +159,8 @@ export function distrustPeerDisk(
  * A node without UpToDate data may connect peers that cannot see each other. The one with the older current UUID still reports
  * UpToDate. As Primary we would read old blocks from it, and cause a split brain.
  */
-export function distrustOlderPeer(
-  change: OpenChange,
-  node: OpenDeviceChange,
-  peer: OpenPeerDeviceChange,
-): void {
-  const isPrimary = change.old.role === Role.Primary;
+export function distrustOlderPeer(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
+  const { isPrimary } = node.device.resource;
   if (isPrimary || !reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
   const { peerUuid, peerNodeId } = peer.peerDevice;
   // A peer with the same UUID and out-of-sync bits for it has no newer data.

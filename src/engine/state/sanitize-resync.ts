@@ -1,14 +1,7 @@
 /** Sanitize: which peer may run its resync now, and its consequences (engine.md 2.3, S11-S14, S24). */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import {
-  becomes,
-  ceases,
-  isPromotion,
-  isResyncHeldBack,
-  isSyncSource,
-  isSyncTarget,
-  resyncSuspended,
-} from '../facts/derived';
+import { isPromotion, isResyncHeldBack, isSyncSource, isSyncTarget, resyncSuspended } from '../facts/derived';
+import { becomes, enters, goesFrom, goesTo } from '../facts/transitions';
 import { outOfSyncBits } from '../model/meta-data';
 import {
   type OpenChange,
@@ -43,18 +36,16 @@ export function selectSyncTarget(node: OpenDeviceChange): void {
   if (desired) desired.new.resyncActive = true;
   for (const peer of node.peers) {
     peer.new.resyncSuspOtherConnection = desired !== undefined && peer !== desired;
-    if (isSyncTarget(peer.new.repl)) {
+    if (isSyncTarget(peer.new.repl))
       peer.new.repl = peer === desired ? ReplicationState.SyncTarget : ReplicationState.PausedSyncT;
-    }
   }
 }
 
 /** A sync source pauses while it is a sync target itself, or while the resync is suspended for another reason. */
 export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  const newlySource = becomes((side) => peer[side].repl === ReplicationState.SyncSource);
-  if (newlySource && node.peers.some((other) => isSyncTarget(other.new.repl))) {
+  const newlySource = goesTo(peer, 'repl', ReplicationState.SyncSource);
+  if (newlySource && node.peers.some((other) => isSyncTarget(other.new.repl)))
     peer.new.resyncSuspOtherConnection = true;
-  }
   if (isSyncSource(peer.new.repl))
     peer.new.repl = resyncSuspended(peer.new, node.new)
       ? ReplicationState.PausedSyncS
@@ -63,7 +54,7 @@ export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChan
 
 /** S14: a full sync from one peer makes the other peers wait as sources. */
 export function pauseOtherPeers(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  if (!becomes((side) => peer[side].repl === ReplicationState.StartingSyncT)) return;
+  if (!goesTo(peer, 'repl', ReplicationState.StartingSyncT)) return;
   for (const { new: other } of node.peers)
     if (other.pdsk >= DiskState.Inconsistent && other.repl === ReplicationState.Established)
       other.repl = ReplicationState.PausedSyncT;
@@ -78,16 +69,10 @@ export function settleReplication(
   const connected = (side: Side): boolean => peer.link[side].cstate === ConnectionState.Connected;
   const weAre = (side: Side): boolean => node[side].disk === DiskState.Inconsistent && connected(side);
   const peerIs = (side: Side): boolean => peer[side].pdsk === DiskState.Inconsistent && connected(side);
-  const { peerDevice } = peer;
-  if (becomes(weAre) || becomes((side) => isSyncTarget(peer[side].repl))) {
-    peer.new.peerReplication = peerDevice.session.peerReplicationNext;
-  }
-  if (becomes(peerIs) || becomes((side) => isSyncSource(peer[side].repl))) {
-    peer.new.replication = peerDevice.session.replicationNext;
-  }
+  const { session } = peer.peerDevice;
+  if (becomes(weAre) || enters(peer, isSyncTarget)) peer.new.peerReplication = session.peerReplicationNext;
+  if (becomes(peerIs) || enters(peer, isSyncSource)) peer.new.replication = session.replicationNext;
   // A target sends no flush request to a Secondary source, so it could finish without the first writes after our promotion.
   const promotes = isPromotion(change) && isSyncSource(peer.old.repl);
-  if (promotes || ceases((side) => peer[side].pdsk === DiskState.Inconsistent)) {
-    peer.new.replication = true;
-  }
+  if (promotes || goesFrom(peer, 'pdsk', DiskState.Inconsistent)) peer.new.replication = true;
 }

@@ -2,18 +2,18 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { isDetached, isStale } from '../facts/data-trust';
 import {
-  becomes,
-  ceases,
   hasAccessibleData,
   isDemotion,
   isFailure,
   isOpenForWriting,
   isPrimaryWithoutData,
   isSuspended,
+  primaryLacksData,
 } from '../facts/derived';
 import { distantNodes, settleFarPrimaries } from '../facts/far-primaries';
 import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { computeQuorum } from '../facts/quorum-view';
+import { becomes, ceases, goes, goesFrom } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { reportsUuid } from '../model/lineage';
 import { type Resource } from '../model/objects';
@@ -45,7 +45,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
   for (const link of change.links)
     if (link.new.cstate < ConnectionState.Connected) link.new.peerRole = Role.Unknown;
   for (const { link, new: state } of change.devices.flatMap(({ peers }) => peers))
-    if (ceases((side) => link[side].cstate === ConnectionState.Connected)) state.repl = ReplicationState.Off;
+    if (goesFrom(link, 'cstate', ConnectionState.Connected)) state.repl = ReplicationState.Off;
   const maybeCrashedPrimary = change.links.some((link) => isMaybeCrashedPrimary(link, options));
   settleFarPrimaries(change);
   for (const node of change.devices) {
@@ -75,7 +75,7 @@ function sanitizeDevice(
 ): void {
   // A diskless device cannot be detached or outdated.
   const { old, new: next } = node;
-  if (old.disk === DiskState.Diskless && next.disk === DiskState.Detaching) next.disk = old.disk;
+  if (goes(node, 'disk', DiskState.Diskless, DiskState.Detaching)) next.disk = old.disk;
   if (options.ignOutdFail === true && old.disk < DiskState.Outdated && next.disk === DiskState.Outdated)
     next.disk = old.disk;
   settleAttachNegotiation(node, notes);
@@ -99,7 +99,7 @@ function sanitizeDevice(
     distrustPeerDisk(change, node, peer, goodPeer);
     settleReplication(change, node, peer);
   }
-  for (const peer of node.peers) distrustOlderPeer(change, node, peer);
+  for (const peer of node.peers) distrustOlderPeer(node, peer);
   settleQuorum(node, notes, options);
 }
 
@@ -188,7 +188,7 @@ function sanitizeResource(change: OpenChange, options: ChangeOptions): void {
   if (change.devices.every((node) => hasAccessibleData(node, 'new'))) {
     state.awaitsOutdating ||=
       state.role === Role.Primary &&
-      change.devices.some((node) => isPrimaryWithoutData(change, node, 'old')) &&
+      primaryLacksData(change, 'old') &&
       suspendsWithoutData &&
       hasDistantMembers(resource);
     state.suspNoData = state.awaitsOutdating;

@@ -2,8 +2,6 @@
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
-  becomes,
-  ceases,
   gainsPrimary,
   getsEstablished,
   hasAccessibleData,
@@ -15,6 +13,7 @@ import {
   isSyncTarget,
 } from '../facts/derived';
 import { computeQuorum } from '../facts/quorum-view';
+import { becomes, ceases, goes } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import {
   type DeviceChange,
@@ -49,7 +48,7 @@ function resourceRules(change: StateChange): StateCode | undefined {
 
 /** V6-V8. The hard rules have already refused what V4 and V5 would. */
 function linkRules(change: StateChange, link: LinkChange): StateCode | undefined {
-  if (link.old.cstate === ConnectionState.Unconnected && link.new.cstate === ConnectionState.Disconnecting)
+  if (goes(link, 'cstate', ConnectionState.Unconnected, ConnectionState.Disconnecting))
     return StateCode.InTransientState;
   if (!gainsPrimary(link) || link.connection.options.allowTwoPrimaries) return undefined;
   if (change.new.role === Role.Primary) return StateCode.TwoPrimaries;
@@ -64,9 +63,8 @@ function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOpt
   const to = node.new.disk;
   const attaches = from < DiskState.Attaching && to === DiskState.Attaching;
   const detaches = from > DiskState.Detaching && to === DiskState.Detaching;
-  if ((attaches || detaches) && node.peers.some(({ peerDevice }) => peerDevice.inHandshake)) {
+  if ((attaches || detaches) && node.peers.some(({ peerDevice }) => peerDevice.inHandshake))
     return StateCode.InTransientState;
-  }
   if (isDemotion(change) && isOpenForWriting(device) && options.fsIgnOpeners !== true)
     return StateCode.DeviceInUse;
   if (from === DiskState.Diskless && to > DiskState.Attaching) return StateCode.IsDiskless;
@@ -92,7 +90,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
     return StateCode.NoUpToDateDisk;
   if (
     (change.old.role === Role.Secondary ||
-      (node.old.haveQuorum && !isCommit(options) && !gainsDisk(node) && !waitsForResync(node))) &&
+      (node.old.haveQuorum && !isCommit(options) && !addsDisk(node) && !waitsForResync(node))) &&
     change.new.role === Role.Primary &&
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
@@ -102,24 +100,21 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
     return StateCode.NoQuorum;
   }
   const disks = [node.new.disk, ...node.peers.map((peer) => peer.new.pdsk)];
-  return disks.filter((disk) => disk === DiskState.Negotiating).length > 1
-    ? StateCode.InTransientState
-    : undefined;
+  const negotiating = disks.filter((disk) => disk === DiskState.Negotiating);
+  return negotiating.length > 1 ? StateCode.InTransientState : undefined;
 }
 
 /** The other nodes have committed. If another disk has dropped out since our vote, a refusal would leave them waiting forever. */
 const isCommit = ({ prepared }: ChangeOptions): boolean => prepared === true;
 
 /** An additional disk may raise the number of copies that quorum needs. If it were refused for that, it would never be resynced. */
-const gainsDisk = ({ old, new: now, peers }: DeviceChange): boolean =>
-  (old.disk === DiskState.Attaching && now.disk === DiskState.Negotiating) ||
-  peers.some(getsEstablished) ||
-  peers.some((peer) => peer.old.pdsk === DiskState.Diskless && peer.new.pdsk === DiskState.Negotiating);
+const addsDisk = (node: DeviceChange): boolean =>
+  goes(node, 'disk', DiskState.Attaching, DiskState.Negotiating) ||
+  node.peers.some(
+    (peer) => getsEstablished(peer) || goes(peer, 'pdsk', DiskState.Diskless, DiskState.Negotiating),
+  );
 
 /** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would stay different. */
 const waitsForResync = ({ device, peers }: DeviceChange): boolean =>
   device.resource.options.onNoQuorum === 'suspend-io' &&
-  peers.some(
-    ({ old, new: now }) =>
-      old.repl === ReplicationState.Established && now.repl === ReplicationState.WFBitMapS,
-  );
+  peers.some((peer) => goes(peer, 'repl', ReplicationState.Established, ReplicationState.WFBitMapS));

@@ -57,9 +57,8 @@ export function refreshDerivedState(resource: Resource, tag: string): void {
 
 function endChange(change: OpenChange, options: ChangeOptions): StateCode {
   const { members } = change.resource;
-  if (options.twopc === true && options.reachable !== undefined) {
+  if (options.twopc === true && options.reachable !== undefined)
     adoptMembers(change.resource, options.reachable);
-  }
   const recalculates = options.forceRecalc === true || change.resource.members !== members;
   if (!recalculates && !isEdited(change) && !hasPendingResult(change)) return StateCode.NothingToDo;
   const notes = sanitize(change, options);
