@@ -11,20 +11,23 @@ import { hasNode } from '../node-mask';
 import { needsUuidBeforePeerLeaves } from './left-in-order';
 import { hasOwnData, isKnownToBeOlder } from './node-data';
 
-export const mayHaveBecomeUpToDate = (peer: PeerDeviceChange): boolean =>
-  mayHaveEndedResync(peer) ||
-  (peer.new.repl === ReplicationState.Off &&
-    (wasOutdatedBesideUs(peer) ||
-      mayNotHaveBegunResync(peer) ||
-      mayBeRaisedByOthers(peer) ||
-      isLostBeforeUuid(peer)));
+export function mayHaveBecomeUpToDate(peer: PeerDeviceChange): boolean {
+  const { peerDevice, old } = peer;
+  if (mayHaveEndedResync(peer)) return true;
+  if (peer.new.repl !== ReplicationState.Off) return false;
+  if (mayBeRaisedByOthers(peerDevice)) return true;
+  if (old.repl === ReplicationState.Off) return false;
+  if (old.pdsk === DiskState.Outdated) return mayBeRaisedBesideUs(peerDevice);
+  if (old.pdsk !== DiskState.Inconsistent) return false;
+  // The peer still reported better than Outdated: only we set its disk Inconsistent, and that may not have reached it.
+  if (peerDevice.reportedDisk > DiskState.Outdated) return true;
+  // The peer left before it got this Primary's new current UUID, so it may join a lost diskless Primary that has the old one.
+  return needsUuidBeforePeerLeaves(peerDevice.device);
+}
 
 /** An Outdated disk becomes UpToDate beside an equal one without asking, and its report of that may be lost with the connection. */
-const wasOutdatedBesideUs = ({ peerDevice, old }: PeerDeviceChange): boolean =>
-  old.repl >= ReplicationState.Established &&
-  old.pdsk === DiskState.Outdated &&
-  peerDevice.resource.usesQuorum &&
-  (hasThirdDisk(peerDevice.device) || !isKnownToBeOlder(peerDevice));
+const mayBeRaisedBesideUs = (peer: PeerDevice): boolean =>
+  peer.resource.usesQuorum && (hasThirdDisk(peer.device) || !isKnownToBeOlder(peer));
 
 /** The same holds for the initiator of a connect whose verdict we never got. */
 export const mayBeRaisedByConnect = (peer: PeerDevice): boolean =>
@@ -39,20 +42,8 @@ const hasThirdDisk = ({ peerDevices }: Device): boolean => peerDevices.filter(wa
 export const mayHaveMajorityWithClient = (device: Device): boolean =>
   device.resource.usesQuorum && hasThirdDisk(device) && !device.peerDevices.every(wantsBitmap);
 
-/** The peer left before it got this Primary's new current UUID, so it may join a lost diskless Primary that has the old one. */
-const isLostBeforeUuid = ({ peerDevice, old }: PeerDeviceChange): boolean =>
-  old.repl >= ReplicationState.Established &&
-  old.pdsk === DiskState.Inconsistent &&
-  needsUuidBeforePeerLeaves(peerDevice.device);
-
-/** The peer still reported better than Outdated: only we set its disk Inconsistent, and that may not have reached it. */
-const mayNotHaveBegunResync = ({ peerDevice, old }: PeerDeviceChange): boolean =>
-  old.repl >= ReplicationState.Established &&
-  old.pdsk === DiskState.Inconsistent &&
-  peerDevice.reportedDisk > DiskState.Outdated;
-
 /** Unless we are the Primary, our neighbours that reach the disk, or a diskless Primary, can make it UpToDate without us. */
-function mayBeRaisedByOthers({ peerDevice }: PeerDeviceChange): boolean {
+function mayBeRaisedByOthers(peerDevice: PeerDevice): boolean {
   const { resource, device, peerNodeId } = peerDevice;
   if (!resource.usesQuorum || (resource.isPrimary && resource.next.role === Role.Primary)) return false;
   if (hasNode(resource.members, peerNodeId)) return true;
@@ -83,6 +74,5 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
   const isOrWasPrimary = ({ now, lostPrimary }: Connection): boolean =>
     now.peerRole === Role.Primary || lostPrimary !== undefined;
   if (usesQuorum && (connections.some(isOrWasPrimary) || (!isPrimary && connections.length > 1))) return true;
-  const bits = outOfSyncBits(peerDevice);
-  return bits * 8 <= peerDevice.connection.resyncInFlight;
+  return outOfSyncBits(peerDevice) * 8 <= peerDevice.connection.resyncInFlight;
 }
