@@ -224,9 +224,10 @@ export class SlotBits {
     const part = Math.floor(page / slots);
     if (this.counts.of(part) === 0) return;
     const before = (page - part * slots) * into.length;
+    const words = this.mixed[part];
     let word = Math.ceil((before - slot) / slots);
     for (let at = word * slots + slot - before; at < into.length; at += slots, word++)
-      into[at] = this.word(part * PART_WORDS + word);
+      into[at] = words ? (words[word] ?? 0) : this.word(part * PART_WORDS + word);
   }
   private putCoarse(page: number, into: Uint32Array): void {
     const { slots, slot, blocksPerBit } = this;

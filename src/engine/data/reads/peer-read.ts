@@ -318,10 +318,9 @@ export function releaseReads({ connections }: Resource, isMeant: (reader: PeerDe
 /** A request of the peer for data: checks its state before anything is read. */
 export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   const { repl } = peerDevice.now;
-  const { speaks84 } = peerDevice.connection.capabilities;
   const isPreparing = repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS;
   if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, 'P_RS_CANCEL', block);
   else if (isOfSync(block.purpose) && repl === ReplicationState.Ahead)
-    sendAck(peerDevice, speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
+    sendAck(peerDevice, peerDevice.connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
   else new ServedRead(peerDevice, block).start();
 }
