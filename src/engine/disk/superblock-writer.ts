@@ -114,11 +114,10 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.stop();
     this.beginWrite();
     // Taken before the bitmap is written: what changes meanwhile may rely on bits that this write lacks.
-    const image = this.image();
-    const [bytes, summary] = [
-      encodeSuperblock09({ ...image, flags: withGeneration(image) }),
-      summaryOf(image),
-    ];
+    const trusted = this.image();
+    const image = this.contentsLost ? distrustful(trusted) : trusted;
+    const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });
+    const summary = summaryOf(image);
     this.flagsInFlight = image.flags;
     const followsBitmap = this.waitsForBitmap;
     this.waitsForBitmap = false;
@@ -128,7 +127,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
       else this.waitsForBitmap ||= followsBitmap;
       this.finish(waiters, error);
     };
-    const clearsPrimaryFlag = (this.durable.flags & ~image.flags & DeviceFlag.PRIMARY_IND) !== 0;
+    const clearsPrimaryFlag = (this.durable.flags & ~trusted.flags & DeviceFlag.PRIMARY_IND) !== 0;
     const write = (): void => this.write(bytes, onDiskDone);
     if (followsBitmap || clearsPrimaryFlag) this.bitmapWriter.writeDirty(unlessFailed(onDiskDone, write));
     else write();
@@ -139,8 +138,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const { superblock } = this.target;
     const kept = this.activityLog.referenced > 0 ? this.durable.flags & DeviceFlag.PRIMARY_IND : 0;
     if ((kept & ~superblock.flags) !== 0) this.markDirty();
-    const trusted = withBases({ ...superblock, flags: (superblock.flags | kept) >>> 0 }, this.bases);
-    return this.contentsLost ? distrustful(trusted) : trusted;
+    return withBases({ ...superblock, flags: (superblock.flags | kept) >>> 0 }, this.bases);
   }
 
   private write(bytes: Uint8Array, onDiskDone: Done): void {
