@@ -17,8 +17,6 @@ const [ALL_CLEAR, ALL_SET] = [0, 0xffffffff];
 export type Share = (words: number) => Uint32Array | undefined;
 
 export class SharedParts extends PartMemory {
-  private next: number;
-
   static create(share: Share, slots: number, bits: number): SharedParts | undefined {
     const parts = Math.ceil(bits / PART_BITS);
     const first = Math.ceil((Header.WORDS + slots * parts) / PART_WORDS);
@@ -29,10 +27,10 @@ export class SharedParts extends PartMemory {
   private constructor(
     private readonly words: Uint32Array,
     private readonly parts: number,
-    first: number,
+    /** The first place for a part's words that is not taken yet. */
+    private next: number,
   ) {
     super();
-    this.next = first;
   }
 
   protected override allocate(): Uint32Array {

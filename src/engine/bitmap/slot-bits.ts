@@ -61,7 +61,6 @@ export class SlotBits {
     private readonly memory: PartMemory,
     private readonly dirty: DirtyPages,
   ) {}
-  /** Bits set. */
   get count(): number {
     return this.counts.total;
   }
@@ -105,7 +104,7 @@ export class SlotBits {
       if (flipped === 0) continue;
       words[word] = old ^ flipped;
       change += popcount(flipped >>> 0);
-      this.touch(part, word, kind);
+      this.dirty.mark(this.pageOf(part, word), kind);
     }
     this.close(part, words, pattern === 0 ? -change : change);
   }
@@ -145,9 +144,6 @@ export class SlotBits {
     const onDisk = Math.floor((part * PART_WORDS + word) / blocksPerBit);
     return Math.floor((onDisk * slots + slot) / PART_WORDS);
   }
-  private touch(part: number, word: number, kind: number): void {
-    this.dirty.mark(this.pageOf(part, word), kind);
-  }
 
   /** Sets what is set in `other`. Returns how many bits are newly set. */
   merge(other: SlotBits): number {
@@ -180,7 +176,7 @@ export class SlotBits {
   /** Sets the bits of `value` in a word. Bits beyond the device are dropped. */
   orWord(index: number, value: number): void {
     const part = Math.floor(index / PART_WORDS);
-    if (part < this.counts.parts) this.orIn(part, index - part * PART_WORDS, value);
+    this.orIn(part, index - part * PART_WORDS, value);
   }
   private orIn(part: number, word: number, value: number): void {
     const size = this.counts.sizeOf(part);
@@ -190,7 +186,7 @@ export class SlotBits {
     const now = (old | (value & maskOf(word, 0, size))) >>> 0;
     if (now !== old) {
       words[word] = now;
-      this.touch(part, word, PAGE_SET);
+      this.dirty.mark(this.pageOf(part, word), PAGE_SET);
     }
     this.close(part, words, popcount(now ^ old));
   }

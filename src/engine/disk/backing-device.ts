@@ -183,11 +183,11 @@ export class BackingDevice implements MetaDataTarget {
       bitmap.setComplete(error === 0);
       done(error);
     };
-    const loaded: Done = (error) => {
-      if (error === 0) this.useBitmap(bitmap);
-      if (error === 0 && recovery !== undefined) recoverBitmap(this, recovery, finish);
-      else finish(error);
-    };
+    const loaded = unlessFailed(finish, () => {
+      this.useBitmap(bitmap);
+      if (recovery === undefined) finish(0);
+      else recoverBitmap(this, recovery, finish);
+    });
     if (bitmap.pages === 0) this.scheduler.soon({ run: () => loaded(0) });
     else loadBitmap(this.metaDisk, this.layout.bitmapByte, bitmap, loaded);
   }
@@ -255,6 +255,15 @@ export class BackingDevice implements MetaDataTarget {
     this.references--;
     this.checkIdle();
   }
+  /** Takes a reference for one operation. Its waiter calls `done`, and then drops the reference. */
+  holdUntil(done: Done): DiskWaiter {
+    this.hold();
+    const onDiskDone: Done = (error) => {
+      done(error);
+      this.release();
+    };
+    return { onDiskDone };
+  }
   abort(): void {
     this.aborted = true;
   }
@@ -269,7 +278,6 @@ export class BackingDevice implements MetaDataTarget {
       this.references === 0 && this.activityLog.idle && this.bitmapWriter.idle && this.superblockWriter.idle
     );
   }
-  /** A writer of meta-data has nothing more to do for now. */
   writerPaused(): void {
     if (this.idleWaiter !== undefined) this.scheduler.soon({ run: () => this.checkIdle() });
   }

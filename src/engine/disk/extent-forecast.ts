@@ -1,6 +1,6 @@
 /** Activates extents before they are needed: those ahead of a sequential writer, and those around the writes of a scattered one. */
+import { type Scheduler } from '../ports';
 import { AL_EXTENT_SECTORS, extentOfSector } from './extents';
-import { type MetaDataTarget } from './meta-data-writer';
 
 /** The most extents that are activated ahead of a sequential writer, and the fewest that it must have written in a row. */
 const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
@@ -29,7 +29,7 @@ export class ExtentForecast {
 
   constructor(
     private readonly log: Log,
-    private readonly scheduler: MetaDataTarget['scheduler'],
+    private readonly scheduler: Scheduler,
   ) {}
 
   /** `isActive`: the write did not have to wait for the log. */
@@ -56,8 +56,7 @@ export class ExtentForecast {
     if (this.log.has(extent)) return;
     const now = this.scheduler.now();
     if (now - this.missesSince > SCATTERED_WITHIN) [this.misses, this.missesSince] = [0, now];
-    const hasRoom = this.log.hasRoomFor(GROUP);
-    if (++this.misses < SCATTERED || !hasRoom || !this.log.mayReference(GROUP)) return;
+    if (++this.misses < SCATTERED || !this.log.hasRoomFor(GROUP) || !this.log.mayReference(GROUP)) return;
     const first = extent - (extent % GROUP);
     let used = 0;
     for (let other = first; other < first + GROUP; other++) if (this.log.has(other)) used++;

@@ -2,11 +2,9 @@
 import { AL_FREE } from '../../metadata/activity-log';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 
-/** Sectors of one extent. */
 export const AL_EXTENT_SECTORS = 8192;
 export const extentOfSector = (sector: number): number => Math.floor(sector / AL_EXTENT_SECTORS);
 
-/** One slot of the log. */
 export class Slot {
   extent = AL_FREE;
   references = 0;

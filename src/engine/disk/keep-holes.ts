@@ -1,6 +1,6 @@
 /** Resync data keep a sparse disk sparse: zeros are not written where the disk has a hole. Space is never given back here. */
 import { type DiskWaiter } from '../ports';
-import { DiskBatch } from './disk-batch';
+import { forAll } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 
 const BLOCK = 4096;
@@ -42,9 +42,9 @@ export function writeKeepingHoles(
   if (runs[0]?.[0] === 0 && runs[0][1] === bytes.length) return disk.write(offset, bytes, false, waiter);
   disk.seek(offset, 'data', (nextData) => {
     if (nextData < offset + bytes.length) return disk.write(offset, bytes, false, waiter);
-    const batch = new DiskBatch((error) => waiter.onDiskDone(error));
-    for (const [from, to] of runs) disk.write(offset + from, bytes.subarray(from, to), false, batch.add());
-    batch.started();
+    const write = ([from, to]: [number, number], part: DiskWaiter): void =>
+      disk.write(offset + from, bytes.subarray(from, to), false, part);
+    forAll(runs, write, (error) => waiter.onDiskDone(error));
   });
 }
 

@@ -10,7 +10,6 @@
 import { type ActivityLogGeometry, type Layout, SECTOR } from '../../metadata/layout';
 import { encodeSuperblock09 } from '../../metadata/superblock-09';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
-import { type ErrnoCode } from '../ports';
 import { type BackingDevice } from './backing-device';
 import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore } from './meta-data-writer';
@@ -56,9 +55,9 @@ export class MetaDataMove {
   }
   private follow([first, ...rest]: readonly Step[]): void {
     if (first === undefined) this.end(0);
-    else first((error) => (error === 0 ? this.follow(rest) : this.end(error)));
+    else first(unlessFailed(this.end, () => this.follow(rest)));
   }
-  private end(error: ErrnoCode): void {
+  private readonly end: Done = (error) => {
     const { backing } = this;
     if (error !== 0) {
       // The old meta-data are overwritten, and the new ones may be half written.
@@ -71,7 +70,7 @@ export class MetaDataMove {
     backing.activityLog.resume();
     backing.release();
     this.done(error);
-  }
+  };
 
   // --- the steps
 

@@ -7,7 +7,7 @@ import { withGeneration } from '../../metadata/generation-mark';
 import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { complement, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
-import { Errno, type ErrnoCode, type TimerHandle, type TimerWaiter } from '../ports';
+import { Errno, type TimerHandle, type TimerWaiter } from '../ports';
 import { type ActivityLog } from './activity-log';
 import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
@@ -60,7 +60,6 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     return this.waiters.length > 0;
   }
 
-  /** The record in memory was changed. */
   markDirty(): void {
     this.dirty = true;
     this.timer ??= this.target.scheduler.after(DIRTY_MILLISECONDS, this);
@@ -123,9 +122,15 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.waitsForBitmap = false;
     const onDiskDone: Done = (error) => {
       this.flagsInFlight = undefined;
+      this.endWrite();
       if (error === 0) this.durable = summary;
-      else this.waitsForBitmap ||= followsBitmap;
-      this.finish(waiters, error);
+      else {
+        this.waitsForBitmap ||= followsBitmap;
+        this.dirty = true;
+        this.target.onMetaDataError('drbd_md_write');
+      }
+      for (const done of waiters) done(error);
+      this.schedule();
     };
     const clearsPrimaryFlag = (this.durable.flags & ~trusted.flags & DeviceFlag.PRIMARY_IND) !== 0;
     const write = (): void => this.write(bytes, onDiskDone);
@@ -146,16 +151,6 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const write = (): void =>
       metaDisk.write(layout.superblockByte, bytes, this.target.mdFlushes(), { onDiskDone });
     flushBefore(this.target, unlessFailed(onDiskDone, write));
-  }
-
-  private finish(waiters: readonly Done[], error: ErrnoCode): void {
-    this.endWrite();
-    if (error !== 0) {
-      this.dirty = true;
-      this.target.onMetaDataError('drbd_md_write');
-    }
-    for (const done of waiters) done(error);
-    this.schedule();
   }
 }
 
