@@ -1,4 +1,4 @@
-/** How packets name a request: by its range and its block id. */
+/** How packets name a request: by its range and its block id. Also compares the digests and data that they carry. */
 import { type BlockAckName, ID_SYNCER_HALF } from '../../wire/packets';
 import { type PeerDevice } from '../model/objects';
 import { type SectorRange } from '../model/sector-range';
@@ -29,3 +29,6 @@ export const withSyncId = ({ connection }: PeerDevice, request: BlockRequest): B
 export function sendAck(peerDevice: PeerDevice, name: BlockAckName, request: BlockRequest): void {
   sendBlockAck(peerDevice, name, request.sector, request.idHigh, request.idLow, request.sectors * 512);
 }
+
+export const sameBytes = (one: Uint8Array | undefined, two: Uint8Array): boolean =>
+  one?.length === two.length && one.every((byte, at) => byte === two[at]);

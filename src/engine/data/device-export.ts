@@ -137,9 +137,8 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
         device.writable = openFiles.some(({ writable }) => writable);
       }
       if (already) return;
-      device.openCount--;
       openFiles.splice(openFiles.indexOf(file) >>> 0, 1);
-      if (device.openCount === 0) device.resource.host.notices.deviceChanged(device);
+      if (--device.openCount === 0) device.resource.host.notices.deviceChanged(device);
     };
   }
 
@@ -188,8 +187,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   private dropCount(): void {
     const { device } = this;
     const { resource } = device;
-    device.openCount--;
-    if (device.openCount > 0) return;
+    if (--device.openCount > 0) return;
     if (!device.writable) wakeStateWaiters(resource);
     device.writable = false;
     resource.host.notices.deviceChanged(device);

@@ -59,6 +59,8 @@ const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on
 type VolumeRow = readonly [PacketName, VolumeHandler];
 const badNumber = (on: PeerDevice, name: PacketName): PeerFault =>
   peerFault(on, 'malformed', `error receiving ${name}: bad sector`);
+const badRange = (on: PeerDevice, { sector, size }: BlockFields): PeerFault =>
+  peerFault(on, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
 
 // --- data with a digest before it
 
@@ -103,8 +105,7 @@ const handleWriteSame = onVolume('P_WSAME', (peerDevice, packet) => {
   const { sector, size } = packet;
   const block = checkedData(peerDevice, packet.data, sector);
   if (isFault(block)) return block;
-  if (size > LIMIT.MAX_DISCARD || size % block.length !== 0)
-    return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
+  if (size > LIMIT.MAX_DISCARD || size % block.length !== 0) return badRange(peerDevice, packet);
   const range = { ...packet, sectors: size / 512, flags: packet.flags | DP.WSAME };
   if (block.every((byte) => byte === 0))
     return receiveWrite(peerDevice, { ...range, operation: 'zero-out', data: NO_DATA });
@@ -129,25 +130,19 @@ interface RequestFields extends BlockFields {
   readonly dagtagNodeId?: number;
   readonly digest?: Uint8Array;
 }
-function serve(
-  peerDevice: PeerDevice,
-  packet: RequestFields,
-  purpose: ReadPurpose,
-  thin = false,
-): HandlerResult {
+function serve(peerDevice: PeerDevice, packet: RequestFields, purpose: ReadPurpose, thin = false) {
   const { sector, size, idHigh, idLow, dagtag = 0, dagtagNodeId = 0 } = packet;
   const { device, resource } = peerDevice;
   const most = thin && knowsHoles(peerDevice) ? MOST_HOLE_BLOCKS * 4096 : 1 << 20;
   const digest = packet.digest?.slice();
   const block = { purpose, sector, sectors: size / 512, idHigh, idLow, dagtag, dagtagNodeId, digest, thin };
   const isValid = size > 0 && size % 512 === 0 && size <= most;
+  if (!isValid) return badRange(peerDevice, packet);
   const isBeyond = sector + block.sectors > device.size;
-  if (isValid && !isBeyond) serveRead(peerDevice, block);
+  if (!isBeyond) return serveRead(peerDevice, block);
+  if (purpose !== 'resync' || resource.twopc.remote === undefined) return badRange(peerDevice, packet);
   // The peer has committed a resize before us; it will ask again.
-  else if (isValid && purpose === 'resync' && resource.twopc.remote !== undefined)
-    sendAck(peerDevice, 'P_RS_CANCEL', block);
-  else return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${size}`);
-  return 'ok';
+  return sendAck(peerDevice, 'P_RS_CANCEL', block);
 }
 const handleCopyRequest = onVolume('P_COPY_REQUEST', (peerDevice, packet) => {
   if (packet.wanted !== COPY.NEXT_DATA)

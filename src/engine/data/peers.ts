@@ -1,9 +1,10 @@
 /** What several parts of the data path ask about a peer, or record for it. */
 import { DiskState } from '../../control/contract/states';
-import { isConnected } from '../facts/derived';
+import { becomes, isConnected } from '../facts/derived';
 import { type Connection, type PeerDevice, type Resource } from '../model/objects';
 import { type SectorRange } from '../model/sector-range';
-import { bitOf } from '../node-mask';
+import { type PeerDeviceChange } from '../model/state-change';
+import { bitOf, hasNode, NO_NODES } from '../node-mask';
 
 /** Node ids as bits, as in the masks of a write. */
 export const bitsOf = (peers: readonly { readonly peerNodeId: number }[]): number =>
@@ -13,6 +14,17 @@ export const connectedNodes = ({ connections }: Resource): number => bitsOf(conn
 
 export const isConnectedUpToDate = ({ now, connection }: PeerDevice): boolean =>
   now.pdsk === DiskState.UpToDate && isConnected(connection);
+
+/** `life`: that of the connection when the work began. */
+export const isStillConnected = (connection: Connection, life: number): boolean =>
+  life === connection.io.life && isConnected(connection);
+
+export const becomesUpToDate = (peer: PeerDeviceChange): boolean =>
+  becomes((side) => peer[side].pdsk === DiskState.UpToDate);
+
+/** For a source that is not stable: its UUID packet names this node as a Primary that writes to it. */
+export const namesAsPrimary = ({ uuids }: PeerDevice, nodeId: number): boolean =>
+  hasNode(uuids?.nodeMask ?? NO_NODES, nodeId);
 
 /** A write up to this position was sent to the peer, and is not durable there yet. */
 export const hasUnflushedUpTo = ({ io }: Connection, dagtag: number): boolean =>

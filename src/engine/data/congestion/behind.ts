@@ -4,7 +4,7 @@ import { syncMetadata } from '../../model/meta-data';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type PeerDevice } from '../../model/objects';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
-import { afterDeferred, changeState, setState } from '../../state/transaction';
+import { afterDeferred, setState } from '../../state/transaction';
 import { adoptInitialUuid } from '../../uuid/resync-uuids';
 import { exceedsResyncLimit } from '../resync/parallel-resyncs';
 import { runBeforeResyncHelper } from '../resync/resync-start';
@@ -41,10 +41,8 @@ export function catchUpFromBehind(
     const isBehind = repl === ReplicationState.Behind;
     const how = (tag: string) => ({ hard: true, verbose: true, tag: isBehind ? tag : 'peer-sync-uuid' });
     setState(device, { disk: DiskState.Inconsistent }, how('resync-after-behind'));
-    changeState(resource, how('postponed-resync'), () => {
-      peerDevice.next.repl = ReplicationState.SyncTarget;
-      peerDevice.next.resyncSuspMaxParallel = exceedsResyncLimit(device);
-    });
+    const target = { repl: ReplicationState.SyncTarget, resyncSuspMaxParallel: exceedsResyncLimit(device) };
+    setState(peerDevice, target, how('postponed-resync'));
     afterDeferred(resource, () => syncMetadata(device, () => done()));
   });
   awaitOldWrites();

@@ -59,7 +59,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
       backing.seekCopy = (block) => handleReadError(device, backing, block) !== 'failed';
-      if (backing.superblock.lostSectors) watchBadBlocks(device, backing);
+      if (backing.superblock.lostSectors) watchBadBlocks(backing, device);
       waiter.onBackingOpened(backing);
     },
     onAttachFailed: (failure) => waiter.onAttachFailed(failure),

@@ -6,7 +6,7 @@ import { type Device } from '../../model/objects';
 import { type SectorRange } from '../../model/sector-range';
 import { type WriteOperation } from '../../model/write-request';
 import { type DiskWaiter } from '../../ports';
-import { isWholeBlocks, writePartially } from './partial-writes';
+import { isWholeBlocks, partialWritesOf } from './partial-writes';
 
 export interface LocalWrite {
   readonly operation: WriteOperation;
@@ -34,7 +34,7 @@ export function writeLocally(
     const bytes = data.subarray((part.sector - sector) * 512).subarray(0, part.sectors * 512);
     startWriting(device, backing, { ...part, operation, data: bytes, fua, mayUnmap }, { onDiskDone });
   };
-  writePartially(backing, { sector, sectors, data, start, waiter });
+  partialWritesOf(backing).add({ sector, sectors, data, start, waiter });
 }
 
 function startWriting(device: Device, backing: BackingDevice, request: LocalWrite, done: DiskWaiter): void {

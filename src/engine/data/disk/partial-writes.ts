@@ -6,12 +6,13 @@ import { type BackingDevice } from '../../disk/backing-device';
 import { type Done, unlessFailed } from '../../disk/disk-batch';
 import { type SectorRange } from '../../model/sector-range';
 import { type DiskWaiter, Errno } from '../../ports';
+import { onePer } from '../one-per';
 
 const BLOCK_SECTORS = 8;
 /** Failed reads before the old data are given up. */
 const READS = 3;
 
-export interface PartialWrite extends SectorRange {
+interface PartialWrite extends SectorRange {
   /** Empty: zeros. */
   readonly data: Uint8Array;
   readonly start: (part: SectorRange, done: Done) => void;
@@ -33,13 +34,7 @@ function partsOf({ sector, sectors }: SectorRange): SectorRange[] {
   ].filter((part) => part.sectors > 0);
 }
 
-const queues = new WeakMap<BackingDevice, PartialWrites>();
-
-export function writePartially(backing: BackingDevice, write: PartialWrite): void {
-  const queue = queues.get(backing) ?? new PartialWrites(backing);
-  queues.set(backing, queue);
-  queue.add(write);
-}
+export const partialWritesOf = onePer((backing: BackingDevice) => new PartialWrites(backing));
 
 /** A write that the disk refused is repeated with no other in flight, or its zeros could overwrite another write to the same block. */
 class PartialWrites {

@@ -49,13 +49,8 @@ export function peersWithCopy(device: Device, range?: SectorRange): PeerDevice[]
 }
 
 export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8Array, done: CopyDone): void {
-  backing.hold();
-  backing.readData(sector, into, {
-    onDiskDone: (error) => {
-      done(error === 0 && !backing.aborted ? into : undefined);
-      backing.release();
-    },
-  });
+  const waiter = backing.holdUntil((error) => done(error === 0 && !backing.aborted ? into : undefined));
+  backing.readData(sector, into, waiter);
 }
 
 /** If `into` is shorter than the range, it gets the digest of verify-alg: only a peer with VERIFIES_PIECES may be asked for that. */
@@ -157,8 +152,7 @@ export function rewriteOwnCopy(
   const write = { intervalKind: IntervalKind.PeerWrite, serial: 0, sector, sectors: data.length / 512 };
   noteOverwritten(device, write);
   device.io.intervals.insert(write);
-  backing.hold();
-  const onDiskDone = (error: ErrnoCode): void => {
+  const waiter = backing.holdUntil((error) => {
     device.io.intervals.remove(write);
     wakeConflicts(device);
     if (error !== 0) {
@@ -166,8 +160,7 @@ export function rewriteOwnCopy(
       handleDiskError(device, 'drbd_endio_write_sec_final', 'data');
     }
     done(error);
-    backing.release();
-  };
+  });
   const request = { ...write, operation: 'write', data, fua: true, mayUnmap: false } as const;
-  writeLocally(device, backing, request, { onDiskDone });
+  writeLocally(device, backing, request, waiter);
 }

@@ -8,7 +8,7 @@ import { LIMIT } from '../../../wire/features';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isZero } from '../../disk/keep-holes';
-import { isConnected, isSyncTarget } from '../../facts/derived';
+import { getsBitsOnly, isConnected, isSyncTarget } from '../../facts/derived';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { type PeerRead } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
@@ -20,8 +20,9 @@ import { noteResynced } from '../../out-of-sync/resynced-blocks';
 import { type DiskWaiter } from '../../ports';
 import { requestPing } from '../../send/keep-alive';
 import { sendDataPacket } from '../../send/packet-sender';
-import { type BlockRequest, fieldsOf, sendAck } from '../block-packets';
+import { type BlockRequest, fieldsOf, sameBytes, sendAck } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
+import { isStillConnected } from '../peers';
 import { holeHint, knowsHoles } from '../resync/source-holes';
 import { verifyTargetOf } from '../verify/verify-run';
 import { knowsBadBlocks } from './ask-peer';
@@ -47,10 +48,6 @@ export interface RequestedBlock extends BlockRequest {
 }
 
 const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite;
-
-/** `life`: that of the connection when the request came. */
-const isStillConnected = (connection: Connection, life: number): boolean =>
-  life === connection.io.life && isConnected(connection);
 
 class ServedRead implements PeerRead, Interval, DiskWaiter {
   readonly intervalKind = IntervalKind.ResyncRead;
@@ -250,8 +247,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { digest } = this.block;
     const { connection, resource } = this.peerDevice;
     if (digest === undefined) return false;
-    const own = resource.host.ports.digests.hash(connection.options.csumsAlg)?.digest(this.data);
-    return own?.length === digest.length && own.every((byte, i) => byte === digest[i]);
+    const hash = resource.host.ports.digests.hash(connection.options.csumsAlg);
+    return sameBytes(hash?.digest(this.data), digest);
   }
   private sendDigest(): void {
     const { peerDevice, block } = this;
@@ -317,10 +314,9 @@ export function releaseReads({ connections }: Resource, isMeant: (reader: PeerDe
 
 /** A request of the peer for data: checks its state before anything is read. */
 export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
-  const { repl } = peerDevice.now;
-  const isPreparing = repl === ReplicationState.WFBitMapS || repl === ReplicationState.StartingSyncS;
-  if (block.purpose === 'resync' && isPreparing) sendAck(peerDevice, 'P_RS_CANCEL', block);
-  else if (isOfSync(block.purpose) && repl === ReplicationState.Ahead)
-    sendAck(peerDevice, peerDevice.connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
+  const { now, connection } = peerDevice;
+  if (isOfSync(block.purpose) && now.repl === ReplicationState.Ahead)
+    sendAck(peerDevice, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
+  else if (block.purpose === 'resync' && getsBitsOnly(now.repl)) sendAck(peerDevice, 'P_RS_CANCEL', block);
   else new ServedRead(peerDevice, block).start();
 }

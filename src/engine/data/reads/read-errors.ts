@@ -5,13 +5,15 @@
  */
 import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
-import { type Done } from '../../disk/disk-batch';
 import { isConnected } from '../../facts/derived';
+import { writableBacking } from '../../facts/may-write';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { overlap, type SectorRange, without } from '../../model/sector-range';
 import { whenStateChanges } from '../../model/waiters';
+import { sameBytes } from '../block-packets';
 import { handleDiskError } from '../disk/disk-errors';
+import { onePer } from '../one-per';
 import { setOutOfSync } from '../peers';
 import { knowsBadBlocks } from './ask-peer';
 import {
@@ -38,17 +40,14 @@ const PLACE = 'drbd_endio_read_sec_final';
 /** `repairing`: ask again soon. `bad`: the range has a block without a copy. `failed`: on-io-error has been applied. */
 export type ReadErrorOutcome = 'repairing' | 'bad' | 'failed';
 
-const repairs = new WeakMap<BackingDevice, Repairs>();
 /** From the first call on, every change of state is a reason to look for copies of the disk's bad blocks. */
-export function watchBadBlocks(device: Device, backing: BackingDevice): Repairs {
-  const known = repairs.get(backing) ?? new Repairs(device, backing);
-  repairs.set(backing, known);
-  return known;
-}
+export const watchBadBlocks = onePer(
+  (backing: BackingDevice, device: Device) => new Repairs(device, backing),
+);
 
 /** A read for a peer has failed. No copy of a known bad block is sought then: two nodes would ask each other forever. */
 export const handleServedReadError = (device: Device, backing: BackingDevice, range: SectorRange) =>
-  watchBadBlocks(device, backing).add(range, PLACE);
+  watchBadBlocks(backing, device).add(range, PLACE);
 
 /** A read for this node has failed. `place`: where it was noticed, for the log. */
 export function handleReadError(
@@ -57,7 +56,7 @@ export function handleReadError(
   range: SectorRange,
   place = PLACE,
 ): ReadErrorOutcome {
-  const known = watchBadBlocks(device, backing);
+  const known = watchBadBlocks(backing, device);
   const outcome = known.add(range, place);
   if (outcome === 'bad') known.enqueue(range, place, 0);
   return outcome;
@@ -112,8 +111,7 @@ class Repairs {
   }
 
   private get isUsable(): boolean {
-    const { device, backing } = this;
-    return device.backing === backing && !backing.aborted && device.now.disk >= DiskState.Inconsistent;
+    return writableBacking(this.device) === this.backing && !this.backing.aborted;
   }
   /** A connected disk belongs to a kernel module, or to a udrbd release that does not know bad blocks. */
   private get isBesideKernel(): boolean {
@@ -180,8 +178,7 @@ class Repairs {
       watch.close();
       if (!this.isUsable) this.giveUp();
       else if (!isQuiet) device.resource.after(PAUSE, tryAgain);
-      else if (data && others.every((other) => other.every((byte, at) => byte === data[at])))
-        this.writeBack(block, data, goOn);
+      else if (data && others.every((other) => sameBytes(other, data))) this.writeBack(block, data, goOn);
       else if (block.sectors > 1 && copies.size > 0)
         this.fetchLostSectors(block, () => this.noteBad(block, goOn));
       else this.noteBad(block, goOn);
@@ -245,12 +242,8 @@ class Repairs {
     const { backing } = this;
     const read = (offset: number, otherwise: () => void): void => {
       if (!this.isUsable) return this.giveUp();
-      backing.hold();
-      const onDiskDone: Done = (error) => {
-        (error === 0 ? reads : otherwise)();
-        backing.release();
-      };
-      backing.dataDisk.read(offset, new Uint8Array(4096), { onDiskDone });
+      const waiter = backing.holdUntil((error) => (error === 0 ? reads() : otherwise()));
+      backing.dataDisk.read(offset, new Uint8Array(4096), waiter);
     };
     read((Math.floor(backing.dataDisk.size / 4096) - 1) * 4096, () => read(0, readsNothing));
   }

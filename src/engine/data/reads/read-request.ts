@@ -28,7 +28,7 @@ export function startRead(request: ReadRequest): void {
   if (device.admission === 'fails') answer(request, Errno.EIO);
   else if (isBlocked(device)) awaitAdmission(request);
   else if (device.io.flushFails !== undefined) answer(request, Errno.EIO);
-  else if (!holdsReadLease(device, request.began)) waitForLease(request);
+  else if (!holdsReadLease(device, request.began)) awaitReadLease(device, () => startRead(request));
   else if (readNeedsUuid(device)) awaitNewUuid(request);
   else if (awaitsFormerPrimary(device, request))
     device.io.conflicts.push({ retryAfterConflict: () => startRead(request) });
@@ -44,9 +44,6 @@ function awaitNewUuid(request: ReadRequest): void {
 function compareCopies(request: ReadRequest): void {
   const again = (): void => startRead(request);
   readAndSettle(request, again, () => submitRead(request));
-}
-function waitForLease(request: ReadRequest): void {
-  awaitReadLease(request.device, () => startRead(request));
 }
 /** A peer that was asked before may have the data by the time the request is admitted. */
 function awaitAdmission(request: ReadRequest): void {

@@ -13,7 +13,7 @@ import { isConnected } from '../../facts/derived';
 import { reportsUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
-import { type HandlerResult, peerFault, reconnect } from '../../model/packet-handler';
+import { type HandlerResult, peerFault, reconnect, reconnectBecause } from '../../model/packet-handler';
 import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
 import { startResync, watchDecision } from './resync-start';
@@ -54,14 +54,10 @@ function logStatistics(
   const total = s.plainBytes + s.rleBytes;
   const packets = Math.ceil(bits / 64 / 510) + 1;
   const plain = packets * 16 + (bits + 7) / 8;
-  const saved = total < plain ? Math.max(0, Math.floor(1000 - (1000 * total) / plain)) : 0;
-  logLine(
-    peer,
-    'info',
-    `${direction} bitmap stats [Bytes(packets)]: plain ${s.plainBytes}(${s.plainPackets}), ` +
-      `RLE ${s.rleBytes}(${s.rlePackets}), total ${total}; ` +
-      `compression: ${Math.floor(saved / 10)}.${saved % 10}%`,
-  );
+  const saved = Math.max(0, Math.floor(1000 - (1000 * total) / plain));
+  const sizes = `plain ${s.plainBytes}(${s.plainPackets}), RLE ${s.rleBytes}(${s.rlePackets}), total ${total}`;
+  const compression = `compression: ${Math.floor(saved / 10)}.${saved % 10}%`;
+  logLine(peer, 'info', `${direction} bitmap stats [Bytes(packets)]: ${sizes}; ${compression}`);
 }
 
 /** Sends the whole slot; nothing else comes between on the data stream. */
@@ -133,8 +129,7 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   resource.after(PATIENCE_MILLISECONDS, () => {
     const waits = peerDevice.session.lastReplState === ReplicationState.WFBitMapS;
     if (!waits || life !== connection.io.life || peerDevice.now.repl !== ReplicationState.Established) return;
-    logLine(peerDevice, 'warning', 'The peer waits for our bitmap in vain, connecting again.');
-    reconnect(connection);
+    reconnectBecause(peerDevice, 'The peer waits for our bitmap in vain');
   });
 }
 
@@ -159,13 +154,12 @@ export function startFullSync(peerDevice: PeerDevice): void {
   const { device, bitmapSlot } = peerDevice;
   const { backing } = device;
   if (backing === undefined) return;
-  const asSource = peerDevice.now.repl === ReplicationState.StartingSyncS;
-  if (!asSource) backing.bitmap.setEverything();
-  else if (bitmapSlot >= 0) backing.bitmap.setAll(bitmapSlot);
   const starting = peerDevice.now.repl;
+  const side = starting === ReplicationState.StartingSyncS ? 'source' : 'target';
+  if (side === 'target') backing.bitmap.setEverything();
+  else if (bitmapSlot >= 0) backing.bitmap.setAll(bitmapSlot);
   backing.writeAll((error) => {
-    if (error === 0 && peerDevice.now.repl === starting)
-      startResync(peerDevice, asSource ? 'source' : 'target');
+    if (error === 0 && peerDevice.now.repl === starting) startResync(peerDevice, side);
   });
 }
 

@@ -20,7 +20,7 @@ export function resyncPaused(peerDevice: PeerDevice): void {
   const run = peerDevice.io.resync;
   logLine(peerDevice, 'info', 'Resync suspended');
   run?.pause();
-  if (run?.side === 'target') peerDevice.resource.host.ports.scheduler.soon({ run: () => giveUpTurn(run) });
+  if (run?.side === 'target') peerDevice.resource.soon(() => giveUpTurn(run));
 }
 
 export function resyncStopped(peerDevice: PeerDevice): void {

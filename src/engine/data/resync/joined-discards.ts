@@ -81,7 +81,7 @@ export class JoinedDiscards {
     const { peerDevice, stopped, throttled } = this.run;
     if (stopped || throttled || peerDevice.now.repl !== ReplicationState.SyncTarget) return true;
     if (stretch.waiters.length >= MOST_PIECES || peerDevice.device.io.conflicts.length > 0) return true;
-    const waited = peerDevice.resource.host.ports.scheduler.now() - stretch.since;
+    const waited = peerDevice.resource.time - stretch.since;
     if (!mayBeWritten(peerDevice)) return waited >= PATIENCE;
     const isWhole = stretch.sector % chunkOf(stretch) === 0 && stretch.end % chunkOf(stretch) === 0;
     return waited >= (isWhole ? LOOK : PATIENCE_IN_USE);
@@ -105,7 +105,7 @@ export class JoinedDiscards {
     this.stretches.delete(stretch);
     this.run.countWriting(end - sector);
     const onDiskDone: Done = (error) => waiters.forEach((waiter) => waiter.onDiskDone(error));
-    if (backing.aborted) resource.host.ports.scheduler.soon({ run: () => onDiskDone(Errno.EIO) });
+    if (backing.aborted) resource.soon(() => onDiskDone(Errno.EIO));
     else discardLocally(device, backing, sector * 512, (end - sector) * 512, { onDiskDone });
   }
 }

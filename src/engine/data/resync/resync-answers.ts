@@ -47,7 +47,7 @@ function takeRequest(request: ResyncRequest): boolean {
   source.io.resyncRequests.remove(request);
   if (request.abandoned) return false;
   forgetRequest(request);
-  run.linkWindow?.noteAnswer(source.resource.host.ports.scheduler.now(), request.askedAt, request.weight);
+  run.linkWindow?.noteAnswer(source.resource.time, request.askedAt, request.weight);
   return true;
 }
 /** The request no longer counts as in flight, and blocks no other request. */
@@ -187,7 +187,7 @@ class ResyncWrite extends ResyncInterval {
   private storeLoss(waiter: DiskWaiter): void {
     const { backing, device, sector, sectors } = this;
     logLine(this.source, 'error', `Block lost, the sync source cannot read it: sector ${sector}+${sectors}`);
-    watchBadBlocks(device, backing);
+    watchBadBlocks(backing, device);
     backing.writeSuperblock((error) => waiter.onDiskDone(error));
   }
   private write(part: SectorRange, data: ReceivedData | 'zeros', waiter: DiskWaiter): void {
@@ -230,8 +230,7 @@ function setInSync(run: TargetRun, request: ResyncRequest): void {
   const { peerDevice } = run;
   const { device, bitmapSlot } = peerDevice;
   const bitmap = backingWithSlot(peerDevice)?.bitmap;
-  if (bitmap === undefined) return;
-  if (!clearBroughtBySource(peerDevice, bitmap, request)) return;
+  if (bitmap === undefined || !clearBroughtBySource(peerDevice, bitmap, request)) return;
   writeBitmapLazily(device);
   const extent = Math.floor(request.sector / AL_EXTENT_SECTORS) * AL_EXTENT_SECTORS;
   const end = Math.ceil((request.sector + request.sectors) / AL_EXTENT_SECTORS) * AL_EXTENT_SECTORS;

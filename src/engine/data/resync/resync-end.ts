@@ -26,6 +26,7 @@ import { followPrimaryAfterSync } from '../../uuid/receive-new-current';
 import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { whenAll } from '../../when-all';
 import { handleFlushError } from '../disk/disk-errors';
+import { namesAsPrimary } from '../peers';
 import { awaitsFlush } from '../writes/flush-requests';
 import { isInFullSync } from './smaller-resync';
 import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './source-stability';
@@ -45,15 +46,12 @@ export function passEnded(run: TargetRun, backing: BackingDevice, again: () => v
   const finish = (): void => {
     if (!isOver()) finishAsTarget(run, again);
   };
+  const flushed = backing.holdUntil((error) => {
+    handleFlushError(device, error);
+    if (!isOver()) whenAll(mustBeThere(peerDevice), requestPing, finish);
+  });
   // The bitmap first: our bits for other nodes must be on disk when the superblock calls us UpToDate.
-  backing.hold();
-  backing.bitmapWriter.writeDirty(() =>
-    flushBefore(backing, (error) => {
-      handleFlushError(device, error);
-      if (!isOver()) whenAll(mustBeThere(peerDevice), requestPing, finish);
-      backing.release();
-    }),
-  );
+  backing.bitmapWriter.writeDirty(() => flushBefore(backing, (error) => flushed.onDiskDone(error)));
 }
 
 /** The connections to ping. An unstable source's data are complete only if its Primary writes to us too, and has not dropped us. */
@@ -63,7 +61,7 @@ const mustBeThere = (source: PeerDevice): readonly Connection[] =>
       one === source.connection ||
       (isConnected(one) &&
         !peerSays(source, UUID_FLAG.STABLE) &&
-        (one.now.peerRole === Role.Primary || hasNode(source.uuids?.nodeMask ?? NO_NODES, one.peerNodeId))),
+        (one.now.peerRole === Role.Primary || namesAsPrimary(source, one.peerNodeId))),
   );
 
 function finishAsTarget(run: TargetRun, again: () => void): void {
@@ -118,7 +116,11 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
   followPrimaryAfterSync(peerDevice);
   settlePendingBases(device);
 
-  afterEnd(run, clean);
+  run.enter('stopped');
+  if (clean) announceAllInSync(peerDevice);
+  device.backing?.writeSuperblock();
+  runHelper('after-resync-target', peerDevice);
+  syncAgain(peerDevice, ReplicationState.WFBitMapT);
   // The sources of these paused resyncs see their end as well.
   for (const other of waiting)
     if (other.now.repl === ReplicationState.Established) syncAgain(other, ReplicationState.WFBitMapT);
@@ -137,7 +139,7 @@ function isFormer({ device, uuids }: PeerDevice): boolean {
 
 /** New storage holds different data on every disk, whatever the UUIDs say, until one node has resynced it to all (engine.md 9.9). */
 const differsInNewStorage = ({ device, bitmapSlot }: PeerDevice): boolean =>
-  bitmapSlot >= 0 && device.backing?.bitmap.anyInNewStorage(bitmapSlot) === true;
+  device.backing?.bitmap.anyInNewStorage(bitmapSlot) === true;
 
 /** The peer crashed as Primary, or lost quorum as one: it may have writes that no other node has, although the UUIDs are equal. */
 const mayHaveOwnWrites = (peerDevice: PeerDevice): boolean =>
@@ -161,22 +163,11 @@ const waitingWithOtherData = (source: PeerDevice): PeerDevice[] =>
         readBitmapUuid(other.uuids?.bitmapUuids[source.peerNodeId]) === 'differs'),
   );
 
-function afterEnd(run: TargetRun, clean: boolean): void {
-  const { peerDevice } = run;
-  const { device } = peerDevice;
-  run.enter('stopped');
-  if (clean) announceAllInSync(peerDevice);
-  device.backing?.writeSuperblock();
-  runHelper('after-resync-target', peerDevice);
-  syncAgain(peerDevice, ReplicationState.WFBitMapT);
-}
-
 /** As source: the target's state shows that it is done. `peerDisk` is the disk state that it reports. */
 export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState): void {
   const { device, io, now } = peerDevice;
   if (!isSyncSource(now.repl)) return;
-  const run = io.resync;
-  if (run) logDone(run);
+  if (io.resync) logDone(io.resync);
   changeState(peerDevice.resource, { hard: true, verbose: true, tag: 'resync-finished' }, () => {
     peerDevice.next.repl = ReplicationState.Established;
     peerDevice.next.resyncActive = false;
@@ -190,8 +181,7 @@ export function finishResyncAsSource(peerDevice: PeerDevice, peerDisk: DiskState
 
 function logDone(run: ResyncRun): void {
   const { peerDevice } = run;
-  const now = peerDevice.resource.host.ports.scheduler.now();
-  const total = Math.max(1, Math.floor((now - run.startTime) / 1000));
+  const total = Math.max(1, Math.floor((peerDevice.resource.time - run.startTime) / 1000));
   const paused = Math.floor(run.pausedMilliseconds / 1000);
   const active = Math.max(1, total - paused);
   const rate = run.total === 0 ? 0 : Math.floor(((run.total - run.failed) * 4) / active);

@@ -19,8 +19,8 @@ function rates(samples: ProgressSamples, now: number, left: number) {
 
 /** Counts in sectors, times in milliseconds, rate in KiB/s. A counter that is left out is 0. */
 export function resyncProgress(peerDevice: PeerDevice): Partial<PeerDeviceStatistics> | undefined {
-  const { io, now, device } = peerDevice;
-  const time = device.resource.host.ports.scheduler.now();
+  const { io, now, resource } = peerDevice;
+  const { time } = resource;
   if (isSync(now.repl) && io.resync) {
     const run = io.resync;
     const pausing = run.pausedSince === undefined ? 0 : time - run.pausedSince;

@@ -7,24 +7,22 @@ import { noteResynced } from '../../out-of-sync/resynced-blocks';
 
 /** P_RS_WRITE_ACK or its negative. False: it acknowledges nothing that was sent. */
 export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: number, ok: boolean): boolean {
-  const { io, device, bitmapSlot } = peerDevice;
-  const sectors = bytes / 512;
-  const read = io.repliesOut.take(sector, sectors);
+  const { io, device, resource, bitmapSlot } = peerDevice;
+  const range = { sector, sectors: bytes / 512 };
+  const read = io.repliesOut.take(sector, range.sectors);
   if (read === undefined) return false;
   read.acknowledged();
   io.countPending(-1);
   const bitmap = backingWithSlot(peerDevice)?.bitmap;
   if (bitmap === undefined) return true;
   if (!ok) {
-    io.resync?.noteFailed(sectors);
+    io.resync?.noteFailed(range.sectors);
     return true;
   }
-  const range = { sector, sectors };
   clearHeldByTarget(peerDevice, range);
   noteResynced(device, bitmapSlot, range);
   writeBitmapLazily(device);
-  const { ports, notices } = device.resource.host;
-  if (io.resync?.samples.advance(ports.scheduler.now(), bitmap.count(bitmapSlot)))
-    notices.peerDeviceChanged(peerDevice);
+  if (io.resync?.samples.advance(resource.time, bitmap.count(bitmapSlot)))
+    resource.host.notices.peerDeviceChanged(peerDevice);
   return true;
 }

@@ -6,6 +6,7 @@ import { relationTo, sameUuid } from '../../model/lineage';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
+import { reconnectBecause } from '../../model/packet-handler';
 import { noteRefusal } from '../../model/refusals';
 import { SourceRun, TargetRun, targetRunOf } from '../../model/resync-run';
 import { runHelper } from '../../send/run-helper';
@@ -62,7 +63,7 @@ export function runBeforeResyncHelper(
 }
 
 function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
-  const { device, resource, connection, now } = peerDevice;
+  const { device, resource, now } = peerDevice;
   const { WFBitMapS, WFBitMapT, StartingSyncS, StartingSyncT, SyncSource, SyncTarget } = ReplicationState;
   const [waiting, starting, repl] =
     side === 'target' ? [WFBitMapT, StartingSyncT, SyncTarget] : [WFBitMapS, StartingSyncS, SyncSource];
@@ -73,18 +74,15 @@ function enter(peerDevice: PeerDevice, side: 'source' | 'target'): void {
     const stands = watchDecision(peerDevice);
     return void resource.after(BUSY_MILLISECONDS, () => (stands() ? enter(peerDevice, side) : undefined));
   }
-  if (now.repl === WFBitMapT && wasOvertaken(peerDevice)) {
-    // A new handshake finds the right direction.
-    logLine(peerDevice, 'info', 'Another resync brought newer data, connecting again.');
-    return resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-  }
+  // A new handshake finds the right direction.
+  if (now.repl === WFBitMapT && wasOvertaken(peerDevice))
+    return void reconnectBecause(peerDevice, 'Another resync brought newer data', 'info');
   if (side === 'target' && device.backing) adoptInitialUuid(peerDevice);
   const resyncSuspMaxParallel = exceedsResyncLimit(device);
   setState(peerDevice, { repl, resyncSuspMaxParallel }, { hard: true, verbose: true, tag });
   peerDevice.session.peerBitmap.awaitNext();
   if (side === 'target') device.backing?.markDirty();
-  const done = peerDevice.decision?.endedAs;
-  if (side === 'source' && done !== undefined) {
+  else if (peerDevice.decision?.endedAs !== undefined) {
     // The target finished before our handler returned (engine.md 5.6 step 3). That holds even if this resync is paused now.
     afterDeferred(resource, () => finishResyncAsSource(peerDevice, peerDevice.reportedDisk));
   }
@@ -125,12 +123,8 @@ function wantsChecksums(peerDevice: PeerDevice): boolean {
 export function beginResync(peerDevice: PeerDevice): void {
   const { io, now } = peerDevice;
   if (io.resync === undefined) return;
-  const bits = io.resync.total;
-  logLine(
-    peerDevice,
-    'info',
-    `Began resync as ${replicationStateName(now.repl)} (will sync ${bits * 4} KB [${bits} bits set]).`,
-  );
+  const amount = `${io.resync.total * 4} KB [${io.resync.total} bits set]`;
+  logLine(peerDevice, 'info', `Began resync as ${replicationStateName(now.repl)} (will sync ${amount}).`);
   if (io.resync.side === 'source' || !isSyncTarget(now.repl)) return;
   noteNewSource(peerDevice);
   storeInconsistentFirst(io.resync);

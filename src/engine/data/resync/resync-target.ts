@@ -13,6 +13,7 @@ import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-of-sync/dagtag-dependency';
 import { takeNewBits } from '../../out-of-sync/set-bits';
 import { fieldsOf, withSyncId } from '../block-packets';
+import { isStillConnected } from '../peers';
 import { awaitsFlush } from '../writes/flush-requests';
 import { passEnded } from './resync-end';
 import { awaitsLargerResync } from './smaller-resync';
@@ -175,7 +176,7 @@ function nearestPowerOfTwo(value: number): number {
 function sendRequest(run: TargetRun, sector: number, sectors: number, thin: boolean): void {
   const { peerDevice } = run;
   const request = new ResyncRequest(run, sector, sectors, peerDevice.device.io.lostWrites, thin);
-  if (run.linkWindow) request.askedAt = peerDevice.resource.host.ports.scheduler.now();
+  request.askedAt = peerDevice.resource.time;
   peerDevice.io.resyncRequests.add(request);
   run.noteAsked(request);
   peerDevice.device.io.intervals.insert(request);
@@ -205,19 +206,15 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   const data = new Uint8Array(request.sectors * 512);
   const { life } = connection.io;
   run.countWork(1);
-  backing.hold();
-  backing.readData(request.sector, data, {
-    onDiskDone: (error) => {
-      run.countWork(-1);
-      // Sent even if the resync was paused meanwhile: a request that counts as in flight needs a reply.
-      if (life === connection.io.life && isConnected(connection)) {
-        // Only a request without a digest is told of a hole.
-        const isEmpty = skipsHoles(run.peerDevice, run.total) && isZero(data);
-        transmit(run, request, error === 0 && !isEmpty ? hash.digest(data) : undefined);
-      }
-      backing.release();
-    },
+  const waiter = backing.holdUntil((error) => {
+    run.countWork(-1);
+    // Sent even if the resync was paused meanwhile: a request that counts as in flight needs a reply.
+    if (!isStillConnected(connection, life)) return;
+    // Only a request without a digest is told of a hole.
+    const isEmpty = skipsHoles(run.peerDevice, run.total) && isZero(data);
+    transmit(run, request, error === 0 && !isEmpty ? hash.digest(data) : undefined);
   });
+  backing.readData(request.sector, data, waiter);
 }
 
 /** While the source runs its handler, its writes reach us only as P_OUT_OF_SYNC. They all arrive before it reports that it has begun. */
@@ -262,8 +259,10 @@ function storeBitsBeforePass(run: TargetRun): boolean {
   const readOn = peerDevice.now.peerReplication ? undefined : pauseReading(peerDevice.connection);
   backing.writeAll((error) => {
     release();
-    if (error === 0 && readOn) tick(run);
-    else if (error === 0 && isRunning(run)) scheduleTick(run, 0);
+    if (error === 0) {
+      if (readOn) tick(run);
+      else if (isRunning(run)) scheduleTick(run, 0);
+    }
     readOn?.();
   });
   return true;

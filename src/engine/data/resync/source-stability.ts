@@ -1,7 +1,7 @@
 /** Tracks whether a sync target's data come from a stable source, alone or among several sources (engine.md 5.11). */
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isKnownDisk } from '../../facts/data-trust';
-import { isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
+import { ceases, isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
 import { hasStableSource } from '../../facts/stable-source';
 import { reportsUuid } from '../../model/lineage';
 import { type Device, type PeerDevice } from '../../model/objects';
@@ -38,10 +38,10 @@ export function noteUnstableSource(peerDevice: PeerDevice, node = committedDevic
 /** Part of every commit (engine.md 2.6 step 11). */
 export function noteUnstableResyncs({ links, devices }: StateChange): void {
   for (const node of devices)
-    for (const { peerDevice, old, new: now } of node.peers) {
-      if (isSyncTarget(now.repl) && links.some(losesPrimary)) noteUnstableSource(peerDevice, node);
+    for (const peer of node.peers) {
+      if (isSyncTarget(peer.new.repl) && links.some(losesPrimary)) noteUnstableSource(peer.peerDevice, node);
       // The source of a failed resync may be gone, and another can be tried.
-      if (isKnownDisk(old.pdsk) && !isKnownDisk(now.pdsk)) forget(node.device, 'failed');
+      if (ceases((side) => isKnownDisk(peer[side].pdsk))) forget(node.device, 'failed');
     }
 }
 

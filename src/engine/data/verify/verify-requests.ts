@@ -3,6 +3,7 @@ import { type Interval, IntervalKind } from '../../model/interval-set';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { RequestTable } from '../../model/request-lists';
 import { type BlockFields } from '../block-packets';
+import { onePer } from '../one-per';
 
 export class VerifyBlock implements Interval {
   readonly intervalKind = IntervalKind.Verify;
@@ -48,10 +49,4 @@ class VerifyRequests {
   }
 }
 
-const requests = new WeakMap<PeerDevice, VerifyRequests>();
-
-export function verifyRequestsOf(peerDevice: PeerDevice): VerifyRequests {
-  const known = requests.get(peerDevice) ?? new VerifyRequests(peerDevice.connection);
-  requests.set(peerDevice, known);
-  return known;
-}
+export const verifyRequestsOf = onePer(({ connection }: PeerDevice) => new VerifyRequests(connection));

@@ -2,11 +2,12 @@
  * The VerifyS side requests digests and compares them (engine.md 12.9). A kernel module is asked block by block. udrbd peers compare pieces
  * of many blocks, and go block by block only where a piece differs or was written meanwhile.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../control/contract/states';
 import { OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isConnected, peerSays } from '../../facts/derived';
+import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../../model/rate-controller';
@@ -16,7 +17,7 @@ import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependen
 import { type TimerHandle, type TimerWaiter } from '../../ports';
 import { nextSequence } from '../../send/packet-sender';
 import { setState } from '../../state/transaction';
-import { fieldsOf, withSyncId } from '../block-packets';
+import { fieldsOf, sameBytes, withSyncId } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
 import { handleReadError } from '../reads/read-errors';
 import { VerifyBlock, verifyRequestsOf } from './verify-requests';
@@ -147,31 +148,25 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
 
   /** The peer's digest of a block: read ours and compare. */
   digestArrived(block: VerifyBlock, digest: Uint8Array): void {
-    const { peerDevice } = this;
-    const { device, connection } = peerDevice;
-    const { backing } = device;
+    const { device, connection } = this.peerDevice;
+    const backing = writableBacking(device);
     const hash = device.resource.host.ports.digests.hash(connection.options.verifyAlg);
-    if (backing === undefined || hash === undefined || device.now.disk < DiskState.Inconsistent)
-      return this.result(block, 'skip');
+    if (backing === undefined || hash === undefined) return this.result(block, 'skip');
     // The peer's digest may include a write that has arrived here but is not on our disk yet.
     if (hasWriteUnderWay(device, block)) block.skipped = true;
     const data = pooledMemory(block.sectors * 512);
     this.working++;
-    backing.hold();
-    backing.readData(block.sector, data, {
-      onDiskDone: (error) => {
-        this.working--;
-        if (error !== 0 || backing.aborted)
-          block.skipped = handleReadError(device, backing, block) !== 'failed' || block.skipped;
-        if (this.running) {
-          const own = hash.digest(data);
-          const equal = error === 0 && own.length === digest.length && own.every((b, i) => b === digest[i]);
-          this.result(block, block.skipped ? 'skip' : equal ? 'same' : 'different');
-        } else this.requests.remove(block);
-        giveBack(data);
-        backing.release();
-      },
+    const waiter = backing.holdUntil((error) => {
+      this.working--;
+      if (error !== 0 || backing.aborted)
+        block.skipped = handleReadError(device, backing, block) !== 'failed' || block.skipped;
+      if (this.running) {
+        const equal = error === 0 && sameBytes(hash.digest(data), digest);
+        this.result(block, block.skipped ? 'skip' : equal ? 'same' : 'different');
+      } else this.requests.remove(block);
+      giveBack(data);
     });
+    backing.readData(block.sector, data, waiter);
   }
   /** P_RS_CANCEL: the peer could not read the block. */
   refused(block: VerifyBlock): void {
@@ -214,10 +209,9 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   private checkEnd(): boolean {
     if (this.position < this.stop || this.closer.length > 0) return false;
     if (this.inFlight > 0 || this.working > 0 || !this.running) return false;
-    const { device } = this.peerDevice;
     this.ended = true;
     this.report();
-    if (this.position >= device.size) this.moveTo(0);
+    if (this.position >= this.peerDevice.device.size) this.moveTo(0);
     const repl = ReplicationState.Established;
     setState(this.peerDevice, { repl }, { hard: true, verbose: true, tag: 'resync-finished' });
     return true;

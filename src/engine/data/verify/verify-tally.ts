@@ -68,9 +68,8 @@ export abstract class VerifyTally {
     this.position = sector;
   }
   protected count(block: SectorRange, verdict: VerifyResult): void {
-    const { peerDevice } = this;
-    const { peerNodeId } = peerDevice;
-    const { backing } = peerDevice.device;
+    const { peerNodeId, device } = this.peerDevice;
+    const { backing } = device;
     if (verdict === 'closer') {
       this.closerLeft += blocksOf(block);
       return;
@@ -100,10 +99,9 @@ export abstract class VerifyTally {
   /** Logs the result, and calls the out-of-sync handler if blocks differ. */
   protected report(): void {
     const { peerDevice } = this;
-    const { resource } = peerDevice;
     this.outOfSync.flush();
     this.tooBusy.flush();
-    const seconds = Math.max(1, Math.floor((resource.time - this.startTime) / 1000));
+    const seconds = Math.max(1, Math.floor((peerDevice.resource.time - this.startTime) / 1000));
     const how = this.skipped > 0 ? ` but ${this.skipped} 4k blocks skipped` : '';
     const rate = Math.floor((this.total * 4) / seconds);
     const timing = `total ${seconds} sec; paused 0 sec; ${rate} K/sec`;

@@ -107,11 +107,11 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     let mayGetCopy = false;
     for (const peer of device.peerDevices) {
       const { connection, now, peerNodeId } = peer;
-      const isUnflushed = hasUnflushedUpTo(connection, this.askedAt);
-      if (!isUnflushed || !isConnected(connection)) {
-        if (isUnflushed || hasLostWrites(peer)) lacking |= bitOf(peerNodeId);
+      if (!hasUnflushedUpTo(connection, this.askedAt)) {
+        if (hasLostWrites(peer)) lacking |= bitOf(peerNodeId);
         else if (isConnected(connection)) holding |= bitOf(peerNodeId);
-      } else if (connection.options.protocol === 'C') return undefined;
+      } else if (!isConnected(connection)) lacking |= bitOf(peerNodeId);
+      else if (connection.options.protocol === 'C') return undefined;
       else mayGetCopy ||= now.pdsk === DiskState.UpToDate;
     }
     const verdict = completionGate(device, holding, lacking);

@@ -157,12 +157,6 @@ function complete(request: WriteRequest, verdict: Verdict | 'restarts'): void {
   else if (!mayTryAgain) answer(request, Errno.EIO);
 }
 
-function startAfresh(request: WriteRequest): void {
-  const { device } = request;
-  device.io.waiting.push(request);
-  if (!isBlocked(device)) device.resource.host.actions.requestsMayGoOn(device);
-}
-
 export function answer(request: WriteRequest, error: ErrnoCode): void {
   request.error = error;
   request.device.resource.host.ports.scheduler.soon(request);
@@ -177,7 +171,8 @@ function finishWrite(request: WriteRequest): void {
     releaseExtents(request);
     // For the same reason the peers that have the write must set out-of-sync bits for those that lack it.
     notePeerAck(request);
-    startAfresh(request.successor());
+    device.io.waiting.push(request.successor());
+    if (!isBlocked(device)) device.resource.host.actions.requestsMayGoOn(device);
     return;
   }
   if (request.leftMask !== 0) request.doubt(request.leftMask & ~connectedNodes(device.resource));

@@ -52,13 +52,11 @@ const owesReport = (peer: PeerDevice): boolean =>
   peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS) &&
   !sameUuid(peer.known.reportedUuid.uuid, peer.device.exposedUuid);
 
-function holdsUpWithheld({ device, connection, resource }: PeerDevice): boolean {
-  const bit = bitOf(connection.peerNodeId);
-  return someWrite(
+const holdsUpWithheld = ({ device, peerNodeId, resource }: PeerDevice): boolean =>
+  someWrite(
     resource,
-    (request) => request.device === device && ((request.pendingMask | request.barrierMask) & bit) !== 0,
+    (one) => one.device === device && ((one.pendingMask | one.barrierMask) & bitOf(peerNodeId)) !== 0,
   );
-}
 
 /** Devices whose UUID counts as durable now; the caller completes the writes that waited. */
 export function confirmedDevices(resource: Resource): Device[] {

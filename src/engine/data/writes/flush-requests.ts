@@ -6,19 +6,14 @@
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
+import { becomes, gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
 import { type TargetRun, targetRunOf } from '../../model/resync-run';
-import {
-  type DeviceChange,
-  type PeerDeviceChange,
-  type Side,
-  type StateChange,
-} from '../../model/state-change';
-import { bitOf, hasNode, NO_NODES } from '../../node-mask';
+import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../../model/state-change';
+import { bitOf } from '../../node-mask';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
-import { bitsOf } from '../peers';
+import { becomesUpToDate, bitsOf, namesAsPrimary } from '../peers';
 
 const takesPart = (connection: Connection): boolean =>
   isConnected(connection) && connection.capabilities.flushesRequests;
@@ -32,7 +27,7 @@ const isPrimaryOfSource = ({ resource, peerNodeId }: Connection): boolean =>
       (source) =>
         isSyncTarget(source.now.repl) &&
         !peerSays(source, UUID_FLAG.STABLE) &&
-        hasNode(source.uuids?.nodeMask ?? NO_NODES, peerNodeId),
+        namesAsPrimary(source, peerNodeId),
     ),
   );
 
@@ -42,22 +37,25 @@ const isPrimaryOfSource = ({ resource, peerNodeId }: Connection): boolean =>
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
 /** Deferred (engine.md 2.7 step 6): a resync began or got replication, a Primary came, or a peer that had yet to reply is gone. */
-export function followFlushes(change: StateChange): void {
-  const { resource } = change;
+export function followFlushes({ resource, devices }: StateChange): void {
   cancelLost(resource);
-  const begins = change.devices.some(({ peers }) => {
-    const syncsWithReplication = (peer: PeerDeviceChange, side: Side): boolean =>
-      isSyncTarget(peer[side].repl) &&
-      peers.every((one) => one[side].peerReplication || one[side].repl === ReplicationState.Off);
-    return peers.some((peer) => !syncsWithReplication(peer, 'old') && syncsWithReplication(peer, 'new'));
-  });
-  if (begins || change.devices.some((node) => meetsNewPrimary(node) || node.peers.some(isRaisedSource)))
+  if (devices.some((node) => beginsResync(node) || meetsNewPrimary(node) || node.peers.some(isRaisedSource)))
     askPrimaries(resource);
 }
 
+/** A resync counts once every connected peer sends us its writes. */
+const beginsResync = ({ peers }: DeviceChange): boolean =>
+  peers.some((source) =>
+    becomes(
+      (side) =>
+        isSyncTarget(source[side].repl) &&
+        peers.every((one) => one[side].peerReplication || one[side].repl === ReplicationState.Off),
+    ),
+  );
+
 /** No reply was awaited from this source, although the Primary may have written to it before its new state reached us. */
-const isRaisedSource = ({ old, new: { repl, pdsk } }: PeerDeviceChange): boolean =>
-  isSyncTarget(repl) && old.pdsk !== DiskState.UpToDate && pdsk === DiskState.UpToDate;
+const isRaisedSource = (peer: PeerDeviceChange): boolean =>
+  isSyncTarget(peer.new.repl) && becomesUpToDate(peer);
 
 /**
  * A Primary that has just connected has writes in flight that only our source gets. One that was just promoted, and waits to resync us, may
@@ -140,8 +138,7 @@ export function flushRequested(connection: Connection, sequence: number): void {
 export function completeFlushes(resource: Resource): void {
   const { io } = resource;
   for (let next = io.flushRequests[0]; next !== undefined; next = io.flushRequests[0]) {
-    const oldest = io.logHead;
-    if (oldest !== undefined && oldest.dagtag <= next.dagtag) return;
+    if (io.logHead !== undefined && io.logHead.dagtag <= next.dagtag) return;
     io.flushRequests.shift();
     flushPeerAck(resource);
     acknowledge(next);

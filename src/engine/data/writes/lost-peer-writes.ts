@@ -1,5 +1,6 @@
 /** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { becomes } from '../../facts/derived';
 import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -117,7 +118,6 @@ function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void 
 }
 
 /** `unflushedUuid` is cleared only when the next connection ends, not by a failed attempt to connect. */
-export function forgetUnflushed({ peerDevice, old, new: now }: PeerDeviceChange): void {
-  if (old.repl !== ReplicationState.Off && now.repl === ReplicationState.Off)
-    peerDevice.known.unflushedUuid = 0n;
+export function forgetUnflushed(peer: PeerDeviceChange): void {
+  if (becomes((side) => peer[side].repl === ReplicationState.Off)) peer.peerDevice.known.unflushedUuid = 0n;
 }

@@ -2,19 +2,19 @@
  * Completed writes that are still in the cache of the Primary's own disk. A disk that fails may drop them, and still
  * accept the next flush when it is attached again.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { isDetached } from '../../facts/data-trust';
-import { peerSays } from '../../facts/derived';
+import { isDetached, isSetTo } from '../../facts/data-trust';
+import { becomes, getsEstablished, peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
 import { isElsewhere } from '../../facts/unflushed-writes';
 import { type OpenedBy } from '../../model/io-state';
-import { sameUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
-import { type Connection, type Device } from '../../model/objects';
+import { type Connection, type Device, type PeerDevice } from '../../model/objects';
 import { type DeviceChange, type PeerDeviceChange } from '../../model/state-change';
 import { type WriteRequest } from '../../model/write-request';
+import { becomesUpToDate } from '../peers';
 
 export function noteCachedWrite({ device: { io }, backing, localOk, fua }: WriteRequest): void {
   if (!localOk || fua || backing === undefined) return;
@@ -34,24 +34,19 @@ const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): bool
   peerDevices.some(({ known, refusedWrite }) => {
     const lacking = refusedWrite === 'completed' ? known.reportedUuid.uuid : known.unflushedUuid;
     const stored = backing?.superblockWriter.durable.currentUuid ?? exposedUuid;
-    return lacking !== 0n && (sameUuid(lacking, exposedUuid) || sameUuid(lacking, stored));
+    return isSetTo(lacking, exposedUuid) || isSetTo(lacking, stored);
   });
 
 /** The returning peer lost only its connection or its daemon, not its cache, and had acknowledged every completed write. */
-const returnsWithAllWrites = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>
-  old.pdsk !== DiskState.UpToDate &&
-  now.pdsk === DiskState.UpToDate &&
+const hasKeptAllWrites = (peerDevice: PeerDevice): boolean =>
   peerDevice.connection.options.protocol === 'C' &&
   peerDevice.refusedWrite === undefined &&
   peerSays(peerDevice, UUID_FLAG.RECONNECT) &&
   !peerMayLackWrites(peerDevice);
 
 /** The peer has returned without the disk that cached the writes. After its attach, RECONNECT no longer shows that. */
-const returnsWithoutCache = ({ peerDevice, old, new: now }: PeerDeviceChange): boolean =>
-  peerDevice.known.unflushedUuid !== 0n &&
-  old.repl === ReplicationState.Off &&
-  now.repl !== old.repl &&
-  isDetached(now.pdsk);
+const returnsWithoutCache = (peer: PeerDeviceChange): boolean =>
+  peer.peerDevice.known.unflushedUuid !== 0n && getsEstablished(peer) && isDetached(peer.new.pdsk);
 
 /** Our disk has failed first, and now the last peer is lost that had its unflushed writes. They are not retained. */
 export function noteLostCopies(connection: Connection): void {
@@ -66,7 +61,8 @@ export function noteLostCopies(connection: Connection): void {
 }
 
 /** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
-export function followOwnCache({ device, old, new: now, peers }: DeviceChange): void {
+export function followOwnCache(node: DeviceChange): void {
+  const { device, old, new: now, peers } = node;
   const { io, resource } = device;
   if (!resource.isPrimary) {
     io.flushFails = undefined;
@@ -74,7 +70,7 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
     io.cachedOn = undefined;
     return;
   }
-  const isAttached = old.disk < DiskState.Inconsistent && now.disk >= DiskState.Inconsistent;
+  const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
   if (isGone && device.backing?.aborted === false && !io.diskWatch?.mayHaveDroppedCache)
@@ -94,7 +90,7 @@ export function followOwnCache({ device, old, new: now, peers }: DeviceChange): 
   else if (
     io.flushFails === 'unless-found' &&
     now.disk === DiskState.Diskless &&
-    peers.some(returnsWithAllWrites)
+    peers.some((peer) => becomesUpToDate(peer) && hasKeptAllWrites(peer.peerDevice))
   )
     io.flushFails = undefined;
 }

@@ -232,17 +232,16 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   applyPeerAck(mask: number): void {
     const { peerDevice, sector, sectors, backing } = this;
     const { connection, device } = peerDevice;
-    const self = device.resource.nodeId;
     const { bitmap, superblock } = backing;
     let taken = 0;
-    // Each slot belongs to one node at most.
+    // Each slot belongs to one node at most, and none to this node (open-backing.ts).
     let left = bitmap.slots;
     for (let nodeId = 0; left > 0 && nodeId < superblock.peers.length; nodeId++) {
       const slot = backing.slotOf(nodeId);
       if (slot < 0) continue;
       left--;
       taken |= 1 << slot;
-      if (nodeId === connection.peerNodeId || nodeId === self) continue;
+      if (nodeId === connection.peerNodeId) continue;
       if ((mask & (1 << nodeId)) === 0) {
         if ((this.bitsSetFor & (1 << nodeId)) !== 0) continue;
         bitmap.setRange(slot, sector, sectors);

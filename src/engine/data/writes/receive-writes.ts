@@ -7,9 +7,8 @@ import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
 import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { outOfSyncBits } from '../../model/meta-data';
-import { logLine } from '../../model/object-log';
 import { type Connection, type PeerDevice } from '../../model/objects';
-import { type HandlerResult, peerFault, type PeerFault, reconnect } from '../../model/packet-handler';
+import { type HandlerResult, peerFault, type PeerFault, reconnectBecause } from '../../model/packet-handler';
 import { type SectorRange } from '../../model/sector-range';
 import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
@@ -55,7 +54,10 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
     const text = `request from peer beyond end of local disk: capacity: ${device.size}s < ${range}`;
     return peerFault(device, 'bad-range', text);
   }
-  if (connection.now.peerRole === Role.Secondary) return refuseLateWrite(connection);
+  // A Primary is demoted only when its writes are done or their peers are lost, so it has given up this connection. Third nodes may have
+  // sent us newer blocks since.
+  if (connection.now.peerRole === Role.Secondary)
+    return reconnectBecause(connection, 'A write of a former Primary came too late');
   notePosition(connection, connection.lastDagtag + sectors);
   const epoch = openEpoch(connection);
   epoch.size++;
@@ -99,14 +101,6 @@ function receiveFlush(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerRes
   return 'ok';
 }
 
-/**
- * A Primary is demoted only when its writes are done or their peers are lost, so it has given up this connection. Third
- * nodes may have sent us newer blocks since.
- */
-function refuseLateWrite(connection: Connection): HandlerResult {
-  logLine(connection, 'warning', 'A write of a former Primary came too late, connecting again.');
-  return reconnect(connection);
-}
 function concurrentWrites(peerDevice: PeerDevice, ...writes: SectorRange[]): PeerFault {
   const [local, remote] = writes.map(({ sector, sectors }) => `${sector}s +${sectors * 512}`);
   const text = `Concurrent writes detected: local=${local}, remote=${remote}`;

@@ -1,6 +1,7 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isDetached, isStale } from '../../facts/data-trust';
+import { ceases } from '../../facts/derived';
 import { hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
 import { type Connection, type PeerDevice } from '../../model/objects';
@@ -52,10 +53,10 @@ const startsAfresh = (peer: PeerDevice): boolean =>
   peer.device.backing === undefined && !holdsOtherData(peer) && !hasUnsent(peer);
 
 /** The disk that a peer attaches need not be the one that has acknowledged these writes. */
-export function noteAttachedDisk({ peerDevice, old, new: now }: PeerDeviceChange): void {
-  const { device, peerNodeId } = peerDevice;
-  if (!isDetached(old.pdsk) || isDetached(now.pdsk)) return;
-  peerDevice.session.attachedAt = device.resource.dagtag;
+export function noteAttachedDisk(peer: PeerDeviceChange): void {
+  const { device, peerNodeId, session } = peer.peerDevice;
+  if (!ceases((side) => isDetached(peer[side].pdsk))) return;
+  session.attachedAt = device.resource.dagtag;
   for (const request of writesOf(device))
     if ((request.barrierMask & bitOf(peerNodeId)) === 0) request.doubt(bitOf(peerNodeId));
 }

@@ -1,6 +1,6 @@
 /** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
 import { ConnectionState, ReplicationState } from '../../../control/contract/states';
-import { isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
+import { becomes, isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { ReadRequest } from '../../model/read-request';
@@ -33,11 +33,11 @@ export function stateCommitted(change: StateChange): void {
     peers.forEach(forgetUnflushed);
     peers.forEach(noteAttachedDisk);
     peers.forEach(noteNewTarget);
-    for (const { peerDevice, old: before, new: after } of peers) {
+    for (const peer of peers) {
+      const { peerDevice, old } = peer;
       // Not for a connect, which commits some time after the comparison: there the compared UUID counts.
-      if (after.repl === WFBitMapT && before.repl !== WFBitMapT && before.repl !== Off)
-        noteHandshakeUuid(peerDevice);
-      if (isBitmapExchange(before.repl) && after.repl <= Established) {
+      if (old.repl !== Off && becomes((side) => peer[side].repl === WFBitMapT)) noteHandshakeUuid(peerDevice);
+      if (isBitmapExchange(old.repl) && peer.new.repl <= Established) {
         // The bitmap exchange was aborted (a disk was lost): the next one starts from the beginning.
         peerDevice.session.peerBitmap.endTransfer();
         peerDevice.session.peerBitmap.awaitNext();
