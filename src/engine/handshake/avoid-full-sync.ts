@@ -1,10 +1,10 @@
 /** Chooses a resync by bitmap where the bitmap UUIDs do not match, but the two bitmaps are known to cover all differences. */
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { isSetTo } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
 import { hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 import { isAsItWasLost } from '../uuid/unstored-uuid';
-import { holdsUuid } from '../uuid/uuid-entries';
 import { setsAllBits } from './bitmap-effects';
 import { bitmapUuidFor } from './compare-uuids';
 import { type View } from './handshake-view';
@@ -37,7 +37,7 @@ function bitmapsCover({ peerDevice, self, peer }: View): boolean {
  */
 export function afterUnheardEnd({ peerDevice, self, peer }: View, rule: Rule): Strategy | undefined {
   const { mayHaveReached, rsStartUuid } = peerDevice.known;
-  if (rule === 'history-self' && holdsUuid(mayHaveReached, peer.current)) return source('use-bitmap');
+  if (rule === 'history-self' && isSetTo(mayHaveReached, peer.current)) return source('use-bitmap');
   const forUs = bitmapUuidFor(peer, self);
   const isFromStart = readBitmapUuid(forUs) === 'behind' && sameUuid(forUs, rsStartUuid);
   return rule === 'history-peer' && isFromStart ? target('use-bitmap') : undefined;

@@ -5,18 +5,20 @@ import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { authoritativeNodes, hasUpToDatePeerDisk } from '../facts/derived';
 import { wantsBitmap } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
-import { type ComparedNode } from './compare-uuids';
+import { has } from './compare-uuids';
 import { type View } from './handshake-view';
 import { type Side } from './split-brain';
 
+const bothLetQuorumDecide = ({ peerDevice, peer }: View): boolean =>
+  peerDevice.resource.usesQuorum && has(peer, OWN_UUID_FLAGS);
+
 /** A kernel module lets quorum decide only between stable nodes with equal bitmap UUIDs, and does not try again. */
-export const waitsForQuorum = ({ peerDevice, peer, attach }: View): boolean =>
-  peerDevice.resource.usesQuorum && !attach && (peer.flags & OWN_UUID_FLAGS) !== 0n;
+export const waitsForQuorum = (view: View): boolean => !view.attach && bothLetQuorumDecide(view);
 
 /** With a quorum below the majority both sides may have written, and an Outdated disk proves nothing. A kernel module looks at no disk. */
 function serves({ peerDevice: { resource, device }, peer }: View, quorum: boolean, disk: DiskState): boolean {
   const disks = device.peerDevices.filter(wantsBitmap).length + 1;
-  const needsDisk = isExclusive(resource.options.quorum, disks) && (peer.flags & OWN_UUID_FLAGS) !== 0n;
+  const needsDisk = isExclusive(resource.options.quorum, disks) && has(peer, OWN_UUID_FLAGS);
   return quorum && (disk === DiskState.UpToDate || !needsDisk);
 }
 const weServe = (view: View): boolean =>
@@ -33,11 +35,8 @@ export function sideByQuorum(view: View): Side {
 export function hasStableLoser(view: View): boolean {
   const { self, peer } = view;
   const outvoted = { source: peer, target: self, undecided: undefined }[sideByQuorum(view)];
-  const losers = [self, peer].filter(
-    (node) => node === outvoted || (node.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n,
-  );
-  const isStable = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.STABLE) !== 0n;
-  return losers.length > 0 && (losers.every(isStable) || sharesPrimary(view));
+  const losers = [self, peer].filter((node) => node === outvoted || has(node, UUID_FLAG.DISCARD_MY_DATA));
+  return losers.length > 0 && (losers.every((node) => has(node, UUID_FLAG.STABLE)) || sharesPrimary(view));
 }
 
 /** Both are connected to the same Primary. It has accepted a disk that has diverged, since it had no disk to compare with. */
@@ -56,7 +55,7 @@ export const isDecidedLater = (view: View): boolean =>
 /** A working Primary attaches its disk, and has accepted an Outdated one meanwhile. If that has diverged, the other disks resync it. */
 export function attachesBesideLoser(view: View): boolean {
   const { resource, device, session } = view.peerDevice;
-  if (!view.attach || !resource.usesQuorum || (view.peer.flags & OWN_UUID_FLAGS) === 0n) return false;
+  if (!view.attach || !bothLetQuorumDecide(view)) return false;
   if (view.peerRole === Role.Primary) return session.peerQuorate && view.ownDiskAsSeen === DiskState.Outdated;
   const hasSource = hasUpToDatePeerDisk(device);
   return resource.isPrimary && device.now.haveQuorum && hasSource && view.peerDisk === DiskState.Outdated;

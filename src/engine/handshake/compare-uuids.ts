@@ -2,9 +2,10 @@
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
+import { isSetTo } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
-import { holdsUuid, uuidAt } from '../uuid/uuid-entries';
+import { uuidAt } from '../uuid/uuid-entries';
 import {
   type Decision,
   NO_SYNC,
@@ -38,9 +39,9 @@ export interface Comparison {
 
 const isFresh = ({ current }: ComparedNode): boolean =>
   sameUuid(current, 0n) || sameUuid(current, UUID_JUST_CREATED);
-const has = (node: ComparedNode, flag: bigint): boolean => (node.flags & flag) !== 0n;
+export const has = (node: ComparedNode, flag: bigint): boolean => (node.flags & flag) !== 0n;
 const inHistory = (uuid: bigint, history: readonly bigint[]): boolean =>
-  history.some((entry) => holdsUuid(entry, uuid));
+  history.some((entry) => isSetTo(entry, uuid));
 
 /** The bitmap UUID that `node` has for `other`. */
 export const bitmapUuidFor = (node: ComparedNode, other: ComparedNode): bigint =>
@@ -48,7 +49,7 @@ export const bitmapUuidFor = (node: ComparedNode, other: ComparedNode): bigint =
 
 /** The first node other than `except` with this bitmap UUID, or -1. */
 export const nodeWithBitmapUuid = (bitmap: readonly bigint[], uuid: bigint, except: number): number =>
-  bitmap.findIndex((entry, node) => node !== except && holdsUuid(entry, uuid));
+  bitmap.findIndex((entry, node) => node !== except && isSetTo(entry, uuid));
 
 const decide = (rule: Rule, strategy: Strategy): Decision => ({ rule, strategy });
 
@@ -71,19 +72,16 @@ function compareEqual(comparison: Comparison): Decision {
   const { self, peer, protocol, wireProtocol, resolveConflicts } = comparison;
   if (comparison.sourceMissedEnd) return decide('sync-source-missed-finish', source('use-bitmap'));
   if (comparison.peerMissedEnd) return decide('sync-target-peer-missed-finish', target('use-bitmap'));
-  const reconnect = { self: has(self, UUID_FLAG.RECONNECT), peer: has(peer, UUID_FLAG.RECONNECT) };
+  const whoHas = (flag: bigint) => ({ self: has(self, flag), peer: has(peer, flag) });
+  const reconnect = whoHas(UUID_FLAG.RECONNECT);
   const bothReconnect = reconnect.self && reconnect.peer;
   const crashed = { self: hasLastWrites(self), peer: hasLastWrites(peer) };
-  const lost = {
-    self: has(self, UUID_FLAG.PRIMARY_LOST_QUORUM),
-    peer: has(peer, UUID_FLAG.PRIMARY_LOST_QUORUM),
-  };
+  const lost = whoHas(UUID_FLAG.PRIMARY_LOST_QUORUM);
   const { resyncsEqualUuids, prefersCrashedPrimary } = capabilitiesOf(protocol);
   const keptRule: Rule = resyncsEqualUuids ? 'lost-quorum' : 'reconnected';
   if (resyncsEqualUuids && bothReconnect) return decide('reconnected', NO_SYNC);
-  if (prefersCrashedPrimary && wireProtocol !== 'C' && crashed.self !== crashed.peer) {
+  if (prefersCrashedPrimary && wireProtocol !== 'C' && crashed.self !== crashed.peer)
     return decide('crashed-primary', sourceIf(crashed.self, 'use-bitmap'));
-  }
   if (lost.self || lost.peer) {
     const isSource = lost.self && lost.peer ? resolveConflicts : lost.self;
     return decide('lost-quorum', sourceIf(isSource, 'if-both-failed'));
@@ -107,21 +105,19 @@ function compareDifferent(comparison: Comparison): Decision {
   const theirs = peer.current;
   const peersForMe = bitmapUuidFor(peer, self);
   const mineForPeer = bitmapUuidFor(self, peer);
-  if (holdsUuid(peersForMe, own)) return decide('bitmap-peer', target('use-bitmap'));
+  if (isSetTo(peersForMe, own)) return decide('bitmap-peer', target('use-bitmap'));
   const peerSlot = nodeWithBitmapUuid(peer.bitmap, own, self.nodeId);
   if (peerSlot >= 0)
     return decide('bitmap-peer-other', { kind: 'target', how: 'clear-bitmap', node: peerSlot });
-  if (holdsUuid(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
+  if (isSetTo(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
   const ownSlot = nodeWithBitmapUuid(self.bitmap, theirs, self.nodeId);
   if (ownSlot >= 0)
     return decide('bitmap-self-other', { kind: 'source', how: 'copy-other-bitmap', node: ownSlot });
   const knownToPeer = inHistory(own, peer.history);
   const knownToMe = inHistory(theirs, self.history);
-  if (knownToPeer !== knownToMe)
-    return knownToPeer
-      ? decide('history-peer', target(resyncOfAncestor(peersForMe, self)))
-      : decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
-  if (holdsUuid(mineForPeer, peersForMe)) return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
+  if (knownToPeer && !knownToMe) return decide('history-peer', target(resyncOfAncestor(peersForMe, self)));
+  if (knownToMe && !knownToPeer) return decide('history-self', source(resyncOfAncestor(mineForPeer, peer)));
+  if (isSetTo(mineForPeer, peersForMe)) return decide('bitmap-both', { kind: 'split-brain-auto-recover' });
   if (isStillBlank(self, peer)) return decide('just-created-self', target('set-bitmap'));
   if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));
   const common =

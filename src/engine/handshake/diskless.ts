@@ -1,10 +1,11 @@
 /** The handshake of a diskless node: does the peer have the UUID that we have exposed? (engine.md 5.12) */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isDetached } from '../facts/data-trust';
+import { isDetached, isSetTo } from '../facts/data-trust';
+import { otherDiskfulPeers } from '../facts/peer-devices';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { equivalentUuids, skippedUuids } from '../facts/unused-uuid';
-import { remembers, sameUuid } from '../model/lineage';
+import { remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { hex16, logLine } from '../model/object-log';
 import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { noteVolumeRefusal } from '../model/refusals';
@@ -12,9 +13,7 @@ import { nodeBit } from '../node-mask';
 import { sendCurrentUuid } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { yieldToNewerData } from '../state/force-secondary';
-import { isDiskful } from '../uuid/receive-new-current';
 import { exposeEquivalent } from '../uuid/unused-uuids';
-import { holdsUuid } from '../uuid/uuid-entries';
 
 /** Returns the disk state that the peer counts as, or how the connect attempt ends. */
 export function disklessHandshake(
@@ -51,7 +50,7 @@ export function disklessHandshake(
   }
   if (sameUuid(exposed, peer)) return peerDisk;
   if (equivalentUuids(device).some((uuid) => remembers(uuids, uuid))) {
-    if (resource.now.role === Role.Primary) {
+    if (resource.isPrimary) {
       logLine(peerDevice, 'warning', 'Remote node has more recent data');
       noteVolumeRefusal(peerDevice, 'primary-is-older');
       yieldToNewerData(peerDevice);
@@ -95,13 +94,8 @@ function servesForExposed({ device, known, refusedWrite }: PeerDevice, peer: big
 /** The peer attaches a disk with a UUID equivalent to the exposed one. Only a handshake can switch the exposed UUID to it. */
 export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids } = peerDevice;
-  if (
-    !isDetached(device.now.disk) ||
-    now.pdsk > DiskState.Negotiating ||
-    peerDisk < DiskState.Outdated ||
-    uuids === undefined
-  )
-    return false;
+  if (!isDetached(device.now.disk) || now.pdsk > DiskState.Negotiating) return false;
+  if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
   return hasEquivalentUuid(peerDevice, uuids.currentUuid) && servesForExposed(peerDevice, uuids.currentUuid);
 }
 
@@ -112,29 +106,26 @@ export function isOvertakenBy(peerDevice: PeerDevice, peerDisk: DiskState): bool
     return false;
   if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
   const ours = equivalentUuids(device);
-  return (
-    !ours.some((uuid) => sameUuid(uuid, uuids.currentUuid)) && ours.some((uuid) => remembers(uuids, uuid))
-  );
+  return !ours.some((uuid) => reportsUuid(peerDevice, uuid)) && ours.some((uuid) => remembers(uuids, uuid));
 }
 
 /** A node that still has `former` may not reach the peer with newer data: we send it the new UUID, which makes it Outdated. */
-function tellLeftBehind({ device, peerNodeId }: PeerDevice, former: bigint, uuid: bigint): void {
-  for (const other of device.peerDevices)
-    if (other.peerNodeId !== peerNodeId && isDiskful(other) && sameUuid(other.peerUuid, former))
-      sendCurrentUuid(other, uuid, nodeBit(other.peerNodeId));
+function tellLeftBehind(newer: PeerDevice, former: bigint, uuid: bigint): void {
+  for (const other of otherDiskfulPeers(newer))
+    if (sameUuid(other.peerUuid, former)) sendCurrentUuid(other, uuid, nodeBit(other.peerNodeId));
 }
 
 /** The peer has our exposed UUID, but may lack writes that it acknowledged under it. */
 function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
   const { device, resource } = peerDevice;
-  const lostDisk = resource.now.role === Role.Primary && !device.options.intentionalDiskless;
-  return lostDisk && holdsUuid(device.exposedUuid, peer) && mayLackAcknowledged(peerDevice);
+  const lostDisk = resource.isPrimary && !device.options.intentionalDiskless;
+  return lostDisk && isSetTo(device.exposedUuid, peer) && mayLackAcknowledged(peerDevice);
 }
 
 /** Another node that we have met has this UUID as a bitmap UUID. */
 const isAncestor = (peerDevice: PeerDevice, uuid: bigint): boolean =>
   peerDevice.device.peerDevices.some(
-    (other) => other !== peerDevice && other.uuids?.bitmapUuids.some((older) => holdsUuid(older, uuid)),
+    (other) => other !== peerDevice && other.uuids?.bitmapUuids.some((older) => isSetTo(older, uuid)),
   );
 
 /**
@@ -148,7 +139,7 @@ export function staysOlder(peerDevice: PeerDevice, peerDisk: DiskState): boolean
   if (!isDetached(device.now.disk) || now.pdsk === DiskState.UpToDate) return false;
   if (peerDisk <= DiskState.Outdated || uuids === undefined || exposedUuid === 0n) return false;
   if (sameUuid(uuids.currentUuid, exposedUuid)) return false;
-  const hadIt = resource.now.role === Role.Primary || sameUuid(device.known.lastDiskUuid, exposedUuid);
+  const hadIt = resource.isPrimary || sameUuid(device.known.lastDiskUuid, exposedUuid);
   const isUnknown = hadIt && !remembers(uuids, exposedUuid);
   return isUnknown || isAncestor(peerDevice, uuids.currentUuid);
 }

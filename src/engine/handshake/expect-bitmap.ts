@@ -2,10 +2,9 @@
  * While connected, both sides decide on a resync independently, from the UUIDs that they last exchanged. They may come to different
  * results, and then no bitmap arrives.
  */
-import { ConnectionState } from '../../control/contract/states';
 import { isBitmapExchange } from '../facts/derived';
-import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
+import { reconnectBecause } from '../model/packet-handler';
 import { whenStateChanges } from '../model/waiters';
 
 const PATIENCE_MILLISECONDS = 10_000;
@@ -17,12 +16,9 @@ const waits = (peer: PeerDevice): boolean => exchangesBitmaps(peer) && peer.sess
 export function expectBitmap(connection: Connection, peerDevices: readonly PeerDevice[]): void {
   const { resource, link } = connection;
   const { attempt } = link;
-  const timer = resource.host.ports.scheduler.after(PATIENCE_MILLISECONDS, {
-    onTimer: () => {
-      if (link.attempt !== attempt || !link.up || !peerDevices.some(waits)) return;
-      logLine(connection, 'warning', 'No bitmap for the resync, connecting again.');
-      resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
-    },
+  const timer = resource.after(PATIENCE_MILLISECONDS, () => {
+    if (link.attempt === attempt && link.up && peerDevices.some(waits))
+      reconnectBecause(connection, 'No bitmap for the resync');
   });
   // A later resync has a timeout of its own.
   whenStateChanges(resource, () => {

@@ -22,11 +22,9 @@ function preference(strategy: Strategy, behind: boolean): number {
 }
 
 export function tryToGetResync(device: Device): void {
-  const { resource } = device;
   let best: { readonly peer: PeerDevice; readonly strategy: Strategy; readonly rank: number } | undefined;
   const behind = !mayReturnToUpToDate(committedDevice(device), 'new');
-  for (const peer of device.peerDevices) {
-    if (!servesData(peer)) continue;
+  for (const peer of device.peerDevices.filter(servesData)) {
     const strategy = strategyWhileConnected(peer);
     if (strategy === undefined) continue;
     const rank = preference(strategy, behind);
@@ -35,9 +33,7 @@ export function tryToGetResync(device: Device): void {
   if (best === undefined) return;
   const { peer, strategy } = best;
   if (strategy.kind === 'no-sync') {
-    changeState(resource, { tag: 'get-resync', verbose: true }, () => {
-      raiseDisk(device, 'equal-peer');
-    });
+    changeState(device.resource, { tag: 'get-resync', verbose: true }, () => raiseDisk(device, 'equal-peer'));
   } else if (
     !isOrBecomesSyncTarget(peer.now.repl) ||
     (isSyncTarget(peer.now.repl) && targetRunOf(peer)?.isSourceUnstable === true)

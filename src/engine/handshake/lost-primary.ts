@@ -6,8 +6,10 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf, hasReconcileHold, isKnownDisk } from '../facts/data-trust';
+import { allOfSome } from '../all-of-some';
+import { currentUuidOf, hasReconcileHold, isKnownDisk, isSetTo } from '../facts/data-trust';
 import { isStable, isSyncSource, weakNodes } from '../facts/derived';
+import { bothHaveDisks } from '../facts/peer-devices';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -34,7 +36,7 @@ import { notePosition } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { askCluster } from '../twopc/ask-cluster';
 import { leaveIfDiskHangs } from '../twopc/hanging-disk';
-import { holdsUuid, uuidAt } from '../uuid/uuid-entries';
+import { uuidAt } from '../uuid/uuid-entries';
 import { expectBitmap } from './expect-bitmap';
 
 /** Milliseconds between two checks for a disk that hangs. */
@@ -55,11 +57,8 @@ const mayHaveBeenSkipped = ({ io }: Connection): boolean =>
   (io.unacked.first()?.dagtag ?? Infinity) < io.lastJoin;
 
 /** *In commit.* */
-export function noteFailedDisk(
-  { new: { disk } }: DeviceChange,
-  { peerDevice, new: { pdsk } }: PeerDeviceChange,
-): void {
-  if (disk >= DiskState.Inconsistent && pdsk >= DiskState.Inconsistent) return;
+export function noteFailedDisk(node: DeviceChange, { peerDevice, new: now }: PeerDeviceChange): void {
+  if (bothHaveDisks(node.new.disk, now.pdsk)) return;
   for (const { lostPrimary } of peerDevice.resource.connections)
     if (lostPrimary) lostPrimary.inSync = lostPrimary.inSync.filter((peer) => peer !== peerDevice);
 }
@@ -136,8 +135,7 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   };
   // A Primary does not wait for the cleanup, which may wait for a two-phase commit whose packets are queued behind this one.
   const isGone = (): boolean =>
-    lost.now.cstate < ConnectionState.Connected &&
-    (lost.link.phase !== 'cleanup' || resource.now.role === Role.Primary);
+    lost.now.cstate < ConnectionState.Connected && (lost.link.phase !== 'cleanup' || resource.isPrimary);
   const mayGoOn = (): boolean => isGone() || isOver();
   // The cleanup waits for that Primary's last writes to our disk.
   const awaitLoss = (): void =>
@@ -175,9 +173,9 @@ function byUuids(peerDevice: PeerDevice): Direction {
   if (uuids === undefined) return 'incomparable';
   const superblock = superblockOf(device);
   if (sameUuid(superblock.currentUuid, uuids.currentUuid)) return 'equal';
-  if (holdsUuid(slotOf(superblock, peerDevice.peerNodeId).bitmapUuid, uuids.currentUuid)) return 'source';
+  if (isSetTo(slotOf(superblock, peerDevice.peerNodeId).bitmapUuid, uuids.currentUuid)) return 'source';
   const theirs = uuidAt(uuids.bitmapUuids, resource.nodeId);
-  return holdsUuid(theirs, superblock.currentUuid) ? 'target' : 'incomparable';
+  return isSetTo(theirs, superblock.currentUuid) ? 'target' : 'incomparable';
 }
 
 const isComparable = ({ now, device }: PeerDevice): boolean =>
@@ -196,14 +194,9 @@ function comparePositions(connection: Connection, lost: Connection, dagtag: numb
   const withDisks = peerDevices.filter(
     ({ device, now }) => device.now.disk > DiskState.Diskless && now.pdsk > DiskState.Diskless,
   );
-  if (withDisks.length < peerDevices.length) {
-    logLine(
-      connection,
-      'info',
-      `'${lost.name}' disappeared (o=${offset}), no reconciliation since one diskless`,
-    );
-  }
-  if (withDisks.length === 0 || !withDisks.every(isComparable)) return settle(connection);
+  const text = `'${lost.name}' disappeared (o=${offset}), no reconciliation since one diskless`;
+  if (withDisks.length < peerDevices.length) logLine(connection, 'info', text);
+  if (!allOfSome(withDisks, isComparable)) return settle(connection);
   let direction = commonDirection(withDisks);
   if (direction === 'incomparable') return settle(connection);
   if (direction === 'equal') {

@@ -1,38 +1,29 @@
 /** Overrides the result of the UUID comparison by the disk states (engine.md 5.8). Pure. */
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { capabilitiesOf } from '../capabilities';
 import { isKnownDisk } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
 import { bitmapUuidFor, type ComparedNode, nodeWithBitmapUuid } from './compare-uuids';
+import { type View } from './handshake-view';
 import { type Decision, isResync, type Strategy } from './strategy';
 
-export interface DiskView {
-  readonly own: DiskState;
-  readonly peer: DiskState;
-}
-
-/** The strategy that the disks demand, or undefined if the decision stands. */
-export function overrideByDisks(
-  decision: Decision,
-  disks: DiskView,
-  self: ComparedNode,
-  peer: ComparedNode,
-  protocol: number,
-): Strategy | undefined {
-  if (!applies(decision, disks, protocol)) return undefined;
-  const beSource = capabilitiesOf(protocol).ranksDisks
-    ? disks.own > disks.peer
-    : disks.own > DiskState.Inconsistent;
+/** The strategy that the disks demand, or undefined if the decision stands. `own`: our disk state. */
+export function overrideByDisks(view: View, decision: Decision, own: DiskState): Strategy | undefined {
+  const { self, peer, peerDisk } = view;
+  const { ranksDisks } = view.peerDevice.connection.capabilities;
+  if (!applies(decision, own, peerDisk, ranksDisks)) return undefined;
+  const beSource = ranksDisks ? own > peerDisk : own > DiskState.Inconsistent;
   return beSource ? resyncBetween('source', self, peer) : resyncBetween('target', peer, self);
 }
 
-function applies(decision: Decision, { own, peer }: DiskView, protocol: number): boolean {
-  const { strategy, rule } = decision;
+function applies(
+  { strategy, rule }: Decision,
+  own: DiskState,
+  peer: DiskState,
+  ranksDisks: boolean,
+): boolean {
   const oneInconsistent = (own === DiskState.Inconsistent) !== (peer === DiskState.Inconsistent);
-  if (!capabilitiesOf(protocol).ranksDisks) {
-    return (rule === 'both-off' || strategy.kind === 'no-sync') && oneInconsistent;
-  }
+  if (!ranksDisks) return (rule === 'both-off' || strategy.kind === 'no-sync') && oneInconsistent;
   if (own === peer || own < DiskState.Inconsistent || !isKnownDisk(peer)) return false;
   if (isResync(strategy)) return strategy.how === 'if-both-failed';
   return strategy.kind === 'no-sync' && oneInconsistent;

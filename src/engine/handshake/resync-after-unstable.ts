@@ -8,6 +8,7 @@ import {
 } from '../../control/contract/states';
 import { mayReturnToUpToDate } from '../facts/data-trust';
 import { isAheadOrBehind } from '../facts/derived';
+import { bothHaveDisks } from '../facts/peer-devices';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
@@ -21,7 +22,7 @@ import { compareWhileConnected } from './sync-handshake';
 
 export function resyncAfterUnstable(peerDevice: PeerDevice, disklessPrimary: boolean): void {
   const { device, now } = peerDevice;
-  if (device.now.disk < DiskState.Inconsistent || now.pdsk < DiskState.Inconsistent) return;
+  if (!bothHaveDisks(device.now.disk, now.pdsk)) return;
   // A DRBD 8.4 peer is made to compare in another way (drbd84/offer-resync.ts).
   if (peerDevice.connection.capabilities.speaks84) return;
   // The resync that ends Ahead or Behind covers all differences.
@@ -60,12 +61,8 @@ function upgradeWithoutResync(peerDevice: PeerDevice): void {
   if (device.now.disk === DiskState.Consistent && now.pdsk === DiskState.UpToDate) settle(device);
   if (device.now.disk !== DiskState.Outdated || now.pdsk < DiskState.Consistent) return;
   // The disk becomes UpToDate by the resync of these blocks instead.
-  if (
-    now.pdsk === DiskState.UpToDate &&
-    peerDevice.connection.capabilities.resyncsEqualUuids &&
-    outOfSyncBits(peerDevice) > 0
-  )
-    return;
+  const awaitsBlocks = peerDevice.connection.capabilities.resyncsEqualUuids && outOfSyncBits(peerDevice) > 0;
+  if (now.pdsk === DiskState.UpToDate && awaitsBlocks) return;
   const name = diskStateName(now.pdsk);
   logLine(peerDevice, 'info', `Upgrading local disk to ${name} after unstable/weak (and no resync).`);
   changeState(resource, { tag: 'after-unstable', verbose: true }, () => {
@@ -86,10 +83,6 @@ export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void 
   afterDeferred(peerDevice.resource, () => sendBehindUuids(peerDevice, begin));
 }
 /** Part of every commit: cancels a postponed resync when either disk is lost. */
-export function reviewPostponedResyncs(
-  node: DeviceChange,
-  { peerDevice, new: { pdsk } }: PeerDeviceChange,
-): void {
-  if (node.new.disk < DiskState.Inconsistent || pdsk < DiskState.Inconsistent)
-    peerDevice.session.resyncAgain = 0;
+export function reviewPostponedResyncs(node: DeviceChange, peer: PeerDeviceChange): void {
+  if (!bothHaveDisks(node.new.disk, peer.new.pdsk)) peer.peerDevice.session.resyncAgain = 0;
 }

@@ -5,9 +5,7 @@ import { type NetOptions } from '../options';
 export type Side = 'source' | 'target' | 'undecided';
 
 export interface SplitBrainView {
-  readonly afterSb0: NetOptions['afterSb0pri'];
-  readonly afterSb1: NetOptions['afterSb1pri'];
-  readonly afterSb2: NetOptions['afterSb2pri'];
+  readonly options: Pick<NetOptions, 'afterSb0pri' | 'afterSb1pri' | 'afterSb2pri'>;
   readonly selfPrimary: boolean;
   readonly peerPrimary: boolean;
   /** The side was Primary when the split brain began: the lowest bit of its bitmap UUID for the other. */
@@ -32,7 +30,7 @@ function leastChanges({ selfChanges, peerChanges, resolveConflicts }: SplitBrain
 /** After-sb-0pri: nobody is Primary now. */
 function zeroPrimaries(view: SplitBrainView): Side {
   const { selfWasPrimary, peerWasPrimary } = view;
-  switch (view.afterSb0) {
+  switch (view.options.afterSb0pri) {
     case 'disconnect':
       return 'undecided';
     case 'discard-younger-primary':
@@ -56,7 +54,7 @@ export function resolveSplitBrain(view: SplitBrainView): SplitBrainDecision {
   const side = zeroPrimaries(view);
   if (!view.selfPrimary && !view.peerPrimary) return { side };
   const byRole: Side = view.selfPrimary ? 'source' : 'target';
-  switch (view.selfPrimary && view.peerPrimary ? view.afterSb2 : view.afterSb1) {
+  switch (view.selfPrimary && view.peerPrimary ? view.options.afterSb2pri : view.options.afterSb1pri) {
     case 'disconnect':
       return { side: 'undecided' };
     case 'consensus':

@@ -95,14 +95,10 @@ export function compareWhileConnected(
 /** Not logged, as in the kernel module. */
 function decideConnected(view: View, byDisks: boolean): Strategy {
   const decision = compare(view);
-  const disks = { own: view.ownDisk, peer: view.peerDisk };
-  const { agreedProtocol } = view.peerDevice.connection;
+  const disks = [view.ownDisk, view.peerDisk];
   // A resync from an Outdated disk would leave neither UpToDate.
-  const areRanked = [DiskState.Outdated, DiskState.UpToDate].every(
-    (disk) => disk === disks.own || disk === disks.peer,
-  );
-  const demanded =
-    byDisks || areRanked ? overrideByDisks(decision, disks, view.self, view.peer, agreedProtocol) : undefined;
+  const areRanked = disks.includes(DiskState.Outdated) && disks.includes(DiskState.UpToDate);
+  const demanded = byDisks || areRanked ? overrideByDisks(view, decision, view.ownDisk) : undefined;
   return avoidFullSync(view, decision.rule, demanded ?? decision.strategy, true);
 }
 /** The result that a comparison with this connected peer would have, without acting on it. */
@@ -210,8 +206,7 @@ function askForPeersBits({ peerDevice, peerBits, peerDisk }: View): void {
   const { device, resource } = peerDevice;
   logLine(peerDevice, 'info', `Peer has marked ${peerBits} blocks for us, connecting again to sync them.`);
   wantPeersBits(peerDevice);
-  if (resource.now.role === Role.Primary || peerDisk !== DiskState.UpToDate || peerDiscards(peerDevice))
-    return;
+  if (resource.isPrimary || peerDisk !== DiskState.UpToDate || peerDiscards(peerDevice)) return;
   afterDeferred(resource, () => {
     if (device.now.disk !== DiskState.UpToDate) return;
     setState(device, { disk: DiskState.Outdated }, { tag: 'marked-by-peer', verbose: true, hard: true });
@@ -246,11 +241,10 @@ const currentUuids = (view: View): { self: bigint; peer: bigint } => ({
 function strategyToRepl(view: View, strategy: Strategy): ReplicationState {
   if (!isResync(strategy)) return ReplicationState.Established;
   const { WFBitMapS, WFBitMapT, Established } = ReplicationState;
-  const self = view.peerDevice.resource.now.role === Role.Primary;
-  const peer = view.peerRole === Role.Primary;
-  if (strategy.how === 'if-both-failed' && (self || peer)) {
-    if (self && peer) return Established;
-    return self ? WFBitMapS : WFBitMapT;
+  if (strategy.how === 'if-both-failed') {
+    const isPeerPrimary = view.peerRole === Role.Primary;
+    if (view.peerDevice.resource.isPrimary) return isPeerPrimary ? Established : WFBitMapS;
+    if (isPeerPrimary) return WFBitMapT;
   }
   return strategy.kind === 'source' ? WFBitMapS : WFBitMapT;
 }

@@ -17,7 +17,7 @@ import {
   sideByQuorum,
   waitsForQuorum,
 } from './by-quorum';
-import { bitmapUuidFor, type ComparedNode } from './compare-uuids';
+import { bitmapUuidFor, type ComparedNode, has } from './compare-uuids';
 import { type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
 import { resolveSplitBrain } from './split-brain';
@@ -60,9 +60,8 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
 function replaceInconsistent({ self, peer }: View, found: Strategy): Strategy {
   const isGood = ({ flags }: ComparedNode): boolean =>
     (flags & (UUID_FLAG.STABLE | UUID_FLAG.INCONSISTENT)) === UUID_FLAG.STABLE;
-  const isInconsistent = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.INCONSISTENT) !== 0n;
-  if (isInconsistent(self) && isGood(peer)) return target('use-bitmap');
-  if (isInconsistent(peer) && isGood(self)) return source('use-bitmap');
+  if (has(self, UUID_FLAG.INCONSISTENT) && isGood(peer)) return target('use-bitmap');
+  if (has(peer, UUID_FLAG.INCONSISTENT) && isGood(self)) return source('use-bitmap');
   return found;
 }
 
@@ -85,9 +84,8 @@ function awaitQuorum(peerDevice: PeerDevice): Strategy {
 }
 
 function asDisksDemand(view: View, decision: Decision): Strategy {
-  const { peerDevice, ownDiskAsSeen: ownDisk, peerDisk, self, peer } = view;
-  const { agreedProtocol } = peerDevice.connection;
-  const strategy = overrideByDisks(decision, { own: ownDisk, peer: peerDisk }, self, peer, agreedProtocol);
+  const { peerDevice, ownDiskAsSeen: ownDisk, peerDisk } = view;
+  const strategy = overrideByDisks(view, decision, ownDisk);
   if (strategy === undefined) return decision.strategy;
   const disks = `${diskStateName(ownDisk)}/${diskStateName(peerDisk)}`;
   logLine(peerDevice, 'info', `strategy = ${strategyName(strategy)} due to disk states. (${disks})`);
@@ -122,15 +120,15 @@ const duringAttach = ({ attach }: View): string => (attach ? ' during attach' : 
 export function solveSplitBrain(view: View, found: Strategy): Strategy {
   const { peerDevice } = view;
   const { connection } = peerDevice;
-  const { options } = connection;
   const isRetry = isDecidedLater(view) && connection.refusal?.kind === 'split-brain';
   if (!isRetry) runHelper('initial-split-brain', peerDevice);
   const ambiguous = found.kind === 'split-brain-disconnect';
   let strategy: Strategy = found;
-  if (!ambiguous || options.alwaysAsbp || (waitsForQuorum(view) && sideByQuorum(view) !== 'undecided'))
+  const quorumDecides = waitsForQuorum(view) && sideByQuorum(view) !== 'undecided';
+  if (!ambiguous || connection.options.alwaysAsbp || quorumDecides)
     strategy = automatically(view, found, ambiguous);
   const self = connection.discardMyData;
-  const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
+  const peer = has(view.peer, UUID_FLAG.DISCARD_MY_DATA);
   if (isSplitBrain(strategy) && self !== peer && !view.attach) {
     strategy = sourceIf(peer, ambiguous ? 'set-bitmap' : 'use-bitmap');
     const sync = ambiguous ? 'Full sync' : 'Sync';
@@ -139,11 +137,8 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   }
   if (!isSplitBrain(strategy)) return strategy;
   if (isDecidedLater(view)) return awaitQuorum(peerDevice);
-  logLine(
-    peerDevice,
-    'alert',
-    `Split-Brain detected${duringAttach(view)} but unresolved, dropping connection!`,
-  );
+  const text = `Split-Brain detected${duringAttach(view)} but unresolved, dropping connection!`;
+  logLine(peerDevice, 'alert', text);
   noteDivergence(peerDevice, 'split-brain');
   runHelper('split-brain', peerDevice);
   return strategy;
@@ -158,9 +153,7 @@ function automatically(view: View, found: Strategy, ambiguous: boolean): Strateg
   let side = sideByQuorum(view);
   if (side === 'undecided') {
     const decision = resolveSplitBrain({
-      afterSb0: connection.options.afterSb0pri,
-      afterSb1: connection.options.afterSb1pri,
-      afterSb2: connection.options.afterSb2pri,
+      options: connection.options,
       selfPrimary,
       peerPrimary,
       selfWasPrimary: (bitmapUuidFor(view.self, view.peer) & 1n) === 1n,
@@ -201,7 +194,7 @@ function giveUpPrimary(peerDevice: PeerDevice, primaries: number): boolean {
 function discardMyData(view: View, strategy: Strategy): Strategy {
   const { peerDevice } = view;
   const self = peerDevice.connection.discardMyData;
-  const peer = (view.peer.flags & UUID_FLAG.DISCARD_MY_DATA) !== 0n;
+  const peer = has(view.peer, UUID_FLAG.DISCARD_MY_DATA);
   const isAgainst = self ? isSource(strategy) : isTarget(strategy);
   if (self === peer || !isAgainst) return strategy;
   const other = reversed(strategy);
