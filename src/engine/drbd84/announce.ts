@@ -3,7 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
 import { packState, STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf } from '../facts/data-trust';
+import { currentUuidOf, isSetTo } from '../facts/data-trust';
 import { lineageOf, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
@@ -163,7 +163,7 @@ function introduce(peerDevice: PeerDevice): void {
   const { heard } = volumeOf(peerDevice);
   const current = device.backing?.superblock.currentUuid;
   // The peer finished our last resync without our hearing of it, and our bitmap covers all that it has missed since.
-  const hasReached = heard !== undefined && mayHaveReached !== 0n && sameUuid(heard.current, mayHaveReached);
+  const hasReached = heard !== undefined && isSetTo(mayHaveReached, heard.current);
   if (hasReached && current !== undefined && !sameUuid(current, mayHaveReached))
     setBitmapUuidWithHistory(device, peerNodeId, mayHaveReached);
   sendUuids(peerDevice);

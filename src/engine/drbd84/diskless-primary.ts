@@ -3,8 +3,7 @@
  * learns that the Primary has no disk, and the Primary exposes what it is told.
  */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { hasOwnData, servesData } from '../facts/node-data';
-import { slotOf, superblockOf } from '../model/meta-data';
+import { hasOwnData, reportedBitmapUuid, servesData } from '../facts/node-data';
 import { type PeerDevice } from '../model/objects';
 import { whenStateChanges } from '../model/waiters';
 import { newCurrentUuid } from '../uuid/new-current-uuid';
@@ -12,18 +11,18 @@ import { connectAgain, pauseUntilTask, volumeOf } from './session';
 
 /** On the Secondary. The diskless Primary's next write is not read from the socket before the UUID is stored. */
 export function createUuidForDisklessPrimary(peerDevice: PeerDevice): void {
-  const { device, connection, now, peerNodeId } = peerDevice;
+  const { device, connection, now, slot } = peerDevice;
   if (volumeOf(peerDevice).peerRole !== Role.Primary || connection.now.cstate !== ConnectionState.Connected)
     return;
   if (now.repl === ReplicationState.Off || now.pdsk > DiskState.Failed || !hasOwnData(device)) return;
-  if (slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n) return;
+  if (slot?.bitmapUuid !== 0n) return;
   newCurrentUuid(device, false, pauseUntilTask(connection));
 }
 
 /** On the diskless Primary: no write completes before the peer has reported a bitmap UUID for our disk. `done(false)`: the peer is gone. */
 export function awaitUuidOfPeer(peerDevice: PeerDevice, done: (settled: boolean) => void): void {
   const { connection, resource, device } = peerDevice;
-  const hasRotated = (): boolean => (peerDevice.uuids?.bitmapUuids[resource.nodeId] ?? 0n) !== 0n;
+  const hasRotated = (): boolean => reportedBitmapUuid(peerDevice.uuids, resource.nodeId) !== 0n;
   // A disk of ours that is attached or Negotiating is compared in a handshake instead.
   const isSettled = (): boolean => device.now.disk >= DiskState.Negotiating || hasRotated();
   if (isSettled()) return done(true);

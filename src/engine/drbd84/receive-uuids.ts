@@ -3,9 +3,8 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { adoptPostponedSizes } from '../connection/receive-sizes';
-import { isDetached } from '../facts/data-trust';
+import { isDetached, isSetTo } from '../facts/data-trust';
 import { servesData } from '../facts/node-data';
-import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { type HandlerResult } from '../model/packet-handler';
 import { uuidsOfCurrent } from '../model/peer-uuids';
@@ -54,7 +53,7 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
 
 /** We have no disk, and the peer's bitmap UUID is the one that we expose. */
 const isSuccessorOfExposed = ({ now, exposedUuid }: Device, bitmap: bigint): boolean =>
-  isDetached(now.disk) && bitmap !== 0n && sameUuid(bitmap, exposedUuid);
+  isDetached(now.disk) && isSetTo(bitmap, exposedUuid);
 
 /** We lost our disk before we accepted the end of the peer's resync (sync-uuid.ts). Only an UpToDate disk creates a successor UUID. */
 const hasFinishedUnnoticed = ({ device, now }: PeerDevice, bitmap: bigint): boolean =>

@@ -19,12 +19,9 @@ import { awaitAnswer, connectAgain, pauseUntilTask, volumeOf } from './session';
 import { awaitSyncUuid, storeSyncUuid } from './sync-uuid';
 
 /** A current size of 0 makes the peer answer in any case. */
-export function requestResize(
-  peerDevice: PeerDevice,
-  { userSize, ddsFlags }: ResizePlan,
-  done: ChangeDone,
-): void {
+export function requestResize(peerDevice: PeerDevice, plan: ResizePlan, done: ChangeDone): void {
   const { connection } = peerDevice;
+  const { userSize, ddsFlags } = plan;
   const volume = volumeOf(peerDevice);
   sendUuids(peerDevice);
   connection.link.sendData({ ...sizesPacket(peerDevice, ddsFlags), userSize, currentSize: 0 });

@@ -3,11 +3,11 @@
  * WFSyncUUID, takes it as its current UUID, and begins.
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { catchUpFromBehind } from '../data/congestion/behind';
 import { finishResyncAsSource } from '../data/resync/resync-end';
+import { isRealUuid } from '../facts/data-trust';
 import { isSyncSource } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
@@ -24,6 +24,7 @@ import {
   setBitmapUuidWithHistory,
   setCurrentUuid,
 } from '../uuid/stored-uuids';
+import { uuidAt } from '../uuid/uuid-entries';
 import { logOwnUuids } from '../uuid/uuid-log';
 import { sendUuids } from './announce';
 import { SYNC_UUID_STEP } from './compare-uuids';
@@ -37,8 +38,7 @@ export function storeSyncUuid(peerDevice: PeerDevice, stored: () => void): void 
   const { device, peerNodeId, connection, resource } = peerDevice;
   if (device.backing === undefined) return;
   const { bitmapUuid } = slotOf(superblockOf(device), peerNodeId);
-  const derives =
-    connection.capabilities.derivesSyncUuid && bitmapUuid !== 0n && bitmapUuid !== UUID_JUST_CREATED;
+  const derives = connection.capabilities.derivesSyncUuid && isRealUuid(bitmapUuid);
   const uuid = derives ? BigInt.asUintN(64, bitmapUuid + SYNC_UUID_STEP) : resource.host.ports.random.u64();
   setBitmapUuidWithHistory(device, peerNodeId, uuid);
   logOwnUuids(peerDevice, 'updated sync UUID');
@@ -133,7 +133,7 @@ function adoptSyncUuid(peerDevice: PeerDevice, uuid: bigint): void {
   for (const node of [peerNodeId, resource.nodeId]) setBitmapUuid(device, node, 0n);
   if (uuids !== undefined) {
     // The source's history, oldest first, as DRBD 8.4 has it at the end.
-    for (const former of [uuids.historyUuids[0] ?? 0n, uuids.bitmapUuids[resource.nodeId] ?? 0n])
+    for (const former of [uuidAt(uuids.historyUuids, 0), uuidAt(uuids.bitmapUuids, resource.nodeId)])
       if (!sameUuid(former, uuids.currentUuid)) pushHistory(device, former);
     uuids.historyUuids.fill(0n);
     uuids.bitmapUuids[resource.nodeId] = uuid;

@@ -1,7 +1,7 @@
 /** The only writer of `PeerDevice.data`, which qualifies our out-of-sync bits for a peer, and of the last resync decision. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { currentUuidOf, isStale } from '../facts/data-trust';
-import { isSync, isSyncSource } from '../facts/derived';
+import { getsEstablished, isSync, isSyncSource } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
@@ -13,7 +13,7 @@ const { Off, Established } = ReplicationState;
 export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice, old, new: now } = peer;
   const { data, known } = peerDevice;
-  const connects = old.repl === Off && now.repl > Off;
+  const connects = getsEstablished(peer);
   if (connects) {
     data.hasWritesInDoubt = data.wantsPeersBits = false;
     known.mayHaveReached = 0n;
@@ -29,8 +29,7 @@ export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
 function takesOtherData(node: DeviceChange, { old, new: { pdsk } }: PeerDeviceChange): boolean {
   const { Inconsistent, Outdated, UpToDate, DUnknown } = DiskState;
   if (isSync(old.repl)) return pdsk === Inconsistent || (pdsk === Outdated && node.new.disk === UpToDate);
-  const wasSettled = old.repl === Established && old.pdsk >= Outdated && old.pdsk !== DUnknown;
-  return wasSettled && isStale(pdsk) && pdsk < old.pdsk;
+  return old.repl === Established && old.pdsk !== DUnknown && isStale(pdsk) && pdsk < old.pdsk;
 }
 
 /** The peer sets bits for us for blocks that it takes from other nodes. If it has none, our bits alone show what differs. */

@@ -3,6 +3,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { DDS } from '../../wire/packets';
 import { currentUuidOf } from '../facts/data-trust';
 import { misses, roomOnDetachedDisks } from '../facts/device-size';
+import { bothHaveDisks } from '../facts/peer-devices';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -88,8 +89,8 @@ export function adoptAgreedSize(
 
 function resyncNewStorage(peerDevice: PeerDevice, agreed: AgreedSize): void {
   const { device, now } = peerDevice;
-  const bothHaveDisks = device.now.disk >= DiskState.Inconsistent && now.pdsk >= DiskState.Inconsistent;
-  if (now.repl !== ReplicationState.Established || !bothHaveDisks || peerDevice.bitmapSlot < 0) return;
+  if (now.repl !== ReplicationState.Established || peerDevice.bitmapSlot < 0) return;
+  if (!bothHaveDisks(device.now.disk, now.pdsk)) return;
   const repl = sideInResync(peerDevice, agreed);
   if (repl === undefined) return;
   // This resync exchanges no bitmaps.
@@ -104,10 +105,8 @@ const hasMissedUuid = ({ device, slot, peerUuid }: PeerDevice): boolean =>
   slot?.bitmapUuid !== 0n && !sameUuid(peerUuid, currentUuidOf(device));
 
 /** Two targets of one source need no resync between them. */
-function sideInResync(
-  { resource, peerNodeId }: PeerDevice,
-  agreed: AgreedSize,
-): ReplicationState | undefined {
+function sideInResync(peerDevice: PeerDevice, agreed: AgreedSize): ReplicationState | undefined {
+  const { resource, peerNodeId } = peerDevice;
   const { SyncSource, SyncTarget } = ReplicationState;
   const self = hasNode(agreed.diskfulPrimaries, resource.nodeId);
   const peer = hasNode(agreed.diskfulPrimaries, peerNodeId);

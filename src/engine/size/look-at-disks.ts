@@ -1,7 +1,8 @@
 /** Disks may have grown while they were attached (engine.md 5.5, 9.9). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { type DisksFollowed, followDisks } from '../disk/follow-disks';
+import { writableBacking } from '../facts/may-write';
 import { type Device, type Resource } from '../model/objects';
 import { whenAll } from '../when-all';
 
@@ -23,10 +24,9 @@ export function followDeviceDisks(
 /** Checks the disks' sizes before a handshake, except where a resync runs: `resize` is refused then, too. */
 export function lookAtAllDisks({ devices }: Resource, done: () => void): void {
   const idle = devices.filter(
-    ({ backing, now, peerDevices }) =>
-      backing !== undefined &&
-      now.disk >= DiskState.Inconsistent &&
-      peerDevices.every((peer) => peer.now.repl <= ReplicationState.Established),
+    (device) =>
+      writableBacking(device) !== undefined &&
+      device.peerDevices.every(({ now }) => now.repl <= ReplicationState.Established),
   );
   whenAll(idle, followDeviceDisks, done);
 }
