@@ -29,13 +29,10 @@ export function createNeededUuid(device: Device, done: Done = nothing): void {
   if (device.newUuid.begin(done)) create(device);
 }
 
-/** For every device of the resource that needs one. */
-export function createNeededUuids({ devices }: Resource, done: Done): void {
-  whenAll(
-    devices.filter(({ newUuid }) => newUuid.isNeeded),
-    createNeededUuid,
-    done,
-  );
+const devicesInNeed = ({ devices }: Resource): Device[] => devices.filter(({ newUuid }) => newUuid.isNeeded);
+
+export function createNeededUuids(resource: Resource, done: Done): void {
+  whenAll(devicesInNeed(resource), createNeededUuid, done);
 }
 
 /** Both nodes compare the UUIDs of an attaching disk with the present one. Only then is it known whether a new UUID is needed. */
@@ -77,13 +74,11 @@ export const hasRefusedWrites = ({ slot, refusedWrite }: PeerDevice): boolean =>
  */
 export function createUuidForLostPeer(connection: Connection, done: Done): void {
   const { resource } = connection;
-
-  const owing = resource.devices.filter((device) => device.newUuid.isNeeded && mayWrite(device));
   // Under protocol A nothing is retained for resending: writes in the log may have completed, suspended or not.
   const isKept = resource.isSuspended && connection.options.protocol !== 'A';
   const lacks = hasWritesInLog(resource) || connection.peerDevices.some(hasRefusedWrites);
   if (isKept || !lacks) return done();
-  whenAll(owing, createNeededUuidAfterPing, done);
+  whenAll(devicesInNeed(resource).filter(mayWrite), createNeededUuidAfterPing, done);
 }
 
 /**
@@ -94,6 +89,6 @@ export function createUuidForLostPeer(connection: Connection, done: Done): void 
 export function createUuidBeforeLeaving(resource: Resource, done: Done): void {
   const retains = resource.isSuspended && hasWritesInLog(resource);
   // Without quorum no UUID can be created.
-  const inNeed = resource.devices.filter(({ newUuid, now }) => retains && newUuid.isNeeded && now.haveQuorum);
+  const inNeed = devicesInNeed(resource).filter(({ now }) => retains && now.haveQuorum);
   whenAll(inNeed, createNeededUuidAfterPing, done);
 }

@@ -1,10 +1,11 @@
 /** Infers from a peer's UUIDs which resyncs have finished without our noticing (engine.md 4.8). */
 import { ReplicationState, Role } from '../../control/contract/states';
-import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { isSetTo } from '../facts/data-trust';
+import { peerSays } from '../facts/derived';
 import { resolvedCurrent } from '../facts/own-uuids';
-import { isAnnounced, isOlder, sameUuid } from '../model/lineage';
+import { isOlder, sameUuid } from '../model/lineage';
 import {
   isPartialSlot,
   markDirty,
@@ -22,8 +23,8 @@ import { hasNode } from '../node-mask';
 import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-basis';
 import { clearByUuids, copySlot } from '../out-of-sync/clear-bits';
 import { slotsWithSameUuid } from './slots-with-uuid';
-import { pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './stored-uuids';
-import { holdsUuid, uuidAt } from './uuid-entries';
+import { otherNodeSlots, pushHistory, setBitmapUuid, setBitmapUuidWithHistory } from './stored-uuids';
+import { uuidAt } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
 
 /** Looks at the UUIDs just received from `peerDevice`. Returns whether ours were changed. */
@@ -31,14 +32,13 @@ export function detectFinishedResyncs(peerDevice: PeerDevice): boolean {
   const { device, uuids } = peerDevice;
   if (uuids === undefined) return false;
   const own = resolvedCurrent(device, peerDevice);
-  const equal = !isAnnouncedTarget(uuids) && !own.syncTarget && sameUuid(own.uuid, uuids.currentUuid);
+  const isEitherTarget = own.syncTarget || peerSays(peerDevice, UUID_FLAG.SYNC_TARGET);
+  const equal = !isEitherTarget && sameUuid(own.uuid, uuids.currentUuid);
   // An earlier result belongs to another handshake, or to an aborted attempt at this one.
   peerDevice.session.missedEnd = undefined;
   if (peerDevice.now.repl === ReplicationState.Off && equal) return detectMissedEnds(peerDevice, uuids);
   return detectEnds(peerDevice, uuids, equal);
 }
-
-const isAnnouncedTarget = ({ flags }: PeerUuids): boolean => (flags & UUID_FLAG.SYNC_TARGET) !== 0n;
 
 /** In the handshake: detects a resync whose end only one side has seen. */
 function detectMissedEnds(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
@@ -80,11 +80,9 @@ function wasSyncedByOthers(
   bitsOfTarget: number,
   areWeTarget: boolean,
 ): boolean {
-  const { device, resource, peerNodeId } = peerDevice;
+  const { device, peerNodeId } = peerDevice;
   // Counts the nodes that either side has announced: `forget-peer` may have been run on one side only.
-  const isThird = (slot: PeerSlot09, node: number): boolean =>
-    isAnnounced(slot) && node !== resource.nodeId && node !== peerNodeId;
-  if (bitsOfTarget === 0 || !superblockOf(device).peers.some(isThird)) return false;
+  if (bitsOfTarget === 0 || otherNodeSlots(device).every(([node]) => node === peerNodeId)) return false;
   const { uuidFlags } = peerDevice.announced;
   const [source, target] = areWeTarget ? [flags, uuidFlags] : [uuidFlags, flags];
   const hasSurvived = (source & ~target & UUID_FLAG.RECONNECT) !== 0n;
@@ -94,10 +92,9 @@ function wasSyncedByOthers(
 
 function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): boolean {
   const { device } = peerDevice;
-  const peerIsTarget = isAnnouncedTarget(uuids);
+  const peerIsTarget = peerSays(peerDevice, UUID_FLAG.SYNC_TARGET);
   let changed = false;
-  for (const [node, slot] of superblockOf(device).peers.entries()) {
-    if (node === device.resource.nodeId || !isAnnounced(slot)) continue;
+  for (const [node, slot] of otherNodeSlots(device)) {
     const other = device.peerDeviceOf(node);
     if (other !== undefined && other !== peerDevice && other.now.repl > ReplicationState.Established)
       continue;
@@ -136,10 +133,7 @@ function clearBitmapUuid(peerDevice: PeerDevice, node: number): void {
     return;
   }
   noteCalledInSync(device, node);
-  if (slot.bitmapIndex < 0) {
-    logLine(device, 'info', `Clearing bitmap UUID for node ${node}`);
-    return;
-  }
+  if (slot.bitmapIndex < 0) return logLine(device, 'info', `Clearing bitmap UUID for node ${node}`);
   // The kernel module, as recorded, logs nothing if the node is configured here.
   if (device.peerDeviceOf(node) === undefined) {
     const bits = slotBits(device, slot.bitmapIndex);
@@ -160,7 +154,7 @@ function copyFromNewerSlot(peerDevice: PeerDevice, uuids: PeerUuids, node: numbe
   // The node had our current UUID (4.6), so the peer's report on it is out of date.
   if (sameUuid(slot.bitmapUuid, superblock.currentUuid)) return false;
   const from = superblock.peers.findIndex(
-    (other) => holdsUuid(other.bitmapUuid, uuids.currentUuid) && other.bitmapDagtag > slot.bitmapDagtag,
+    (other) => isSetTo(other.bitmapUuid, uuids.currentUuid) && other.bitmapDagtag > slot.bitmapDagtag,
   );
   if (from < 0 || sameUuid(slot.bitmapUuid, uuids.currentUuid)) return false;
   followNode(device, from, node);
@@ -176,10 +170,8 @@ function followNode(device: Device, from: number, to: number): void {
   setBitmapUuid(device, to, source.bitmapUuid, source.bitmapDagtag);
   pushHistory(device, previous);
   noteCaughtUp(device, to);
-  if (source.bitmapIndex < 0 || target.bitmapIndex < 0) {
-    logLine(device, 'info', `Node ${to} synced up to node ${from}.`);
-    return;
-  }
+  if (source.bitmapIndex < 0 || target.bitmapIndex < 0)
+    return logLine(device, 'info', `Node ${to} synced up to node ${from}.`);
   const nodes = `Node ${to} (${nameOf(device, to)}) synced up to node ${from} (${nameOf(device, from)}).`;
   const copying = `copying bitmap slot ${source.bitmapIndex} to ${target.bitmapIndex}.`;
   logLine(device, 'info', `${nodes} ${copying}`);
@@ -206,7 +198,7 @@ function mirrorSlotCopies(peerDevice: PeerDevice, uuids: PeerUuids): boolean {
   let changed = false;
   for (const [from, source] of absent) {
     const uuid = uuidAt(uuids.bitmapUuids, from);
-    if (readBitmapUuid(uuid) !== 'behind' || !holdsUuid(source.bitmapUuid, uuid)) continue;
+    if (readBitmapUuid(uuid) !== 'behind' || !isSetTo(source.bitmapUuid, uuid)) continue;
     for (const [to, target] of absent) {
       if (!sameUuid(uuidAt(uuids.bitmapUuids, to), uuid) || !isOlder(target.bitmapUuid, uuid)) continue;
       if (source.bitmapDagtag <= target.bitmapDagtag) continue;

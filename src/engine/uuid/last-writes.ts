@@ -7,6 +7,7 @@ import { mayLackWrites } from '../../metadata/generation-mark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
+import { peerSlotsOf } from '../facts/data-trust';
 import { hasUpToDatePeerDisk, isSyncTarget } from '../facts/derived';
 import { hasUnsharedWrites } from '../facts/equal-uuids';
 import { sameUuid } from '../model/lineage';
@@ -39,7 +40,7 @@ function settlesCrash(node: DeviceChange, peer: PeerDeviceChange): boolean {
   if (node.old.disk === UpToDate && peer.old.pdsk === UpToDate) return false;
   const isUpToDate = (nodeId: number): boolean =>
     node.peers.some((other) => other.peerDevice.peerNodeId === nodeId && other.new.pdsk === UpToDate);
-  const slots = node.device.backing?.superblock.peers ?? [];
+  const slots = peerSlotsOf(node.device);
   return (
     isSyncTarget(peer.old.repl) ||
     slots.every(({ flags }, nodeId) => (flags & PeerFlag.HAVE_BITMAP) === 0 || isUpToDate(nodeId))

@@ -1,5 +1,5 @@
 /** A new current UUID (engine.md 4.4): created when this node keeps writing without some node that has the present one. */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { copySuperblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
@@ -12,6 +12,7 @@ import {
   peerKeepingItsUuid,
   servesData,
 } from '../facts/node-data';
+import { establishedPeers } from '../facts/peer-devices';
 import { sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -119,13 +120,9 @@ function logNewCurrent(device: Device): NodeMask {
 }
 
 function announceNewCurrent(device: Device, forced: boolean): void {
-  const { resource } = device;
-  startNewEpoch(resource);
+  startNewEpoch(device.resource);
   const weak = logNewCurrent(device);
-  for (const peerDevice of device.peerDevices) {
-    if (peerDevice.now.repl < ReplicationState.Established) continue;
-    sendUuids(peerDevice, forced ? 0n : UUID_FLAG.NEW_DATAGEN, weak);
-  }
+  for (const peer of establishedPeers(device)) sendUuids(peer, forced ? 0n : UUID_FLAG.NEW_DATAGEN, weak);
 }
 
 /** False: there is no UpToDate peer to store the UUID. Our disk may have failed since the UUID was requested. */
@@ -150,8 +147,7 @@ const keepsItsUuid = ({ peerNodeId, now }: PeerDevice, weak: NodeMask): boolean 
 
 function tellOfCurrent(device: Device, uuid: bigint): void {
   const weak = weakNodes(committedDevice(device), 'new');
-  for (const peerDevice of device.peerDevices) {
-    if (peerDevice.now.repl < ReplicationState.Established) continue;
+  for (const peerDevice of establishedPeers(device)) {
     if (peerDevice.uuids && !keepsItsUuid(peerDevice, weak)) assumeNewCurrent(peerDevice.uuids, uuid, weak);
     sendCurrentUuid(peerDevice, uuid, weak);
   }

@@ -1,8 +1,9 @@
 /** A Primary has created a new current UUID (engine.md 4.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
+import { PeerFlag } from '../../metadata/superblock-flags';
+import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
 import { atMostOutdated, isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
+import { establishedPeers, isDiskful } from '../facts/peer-devices';
 import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -18,16 +19,18 @@ import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { changeState } from '../state/transaction';
 import { noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
-import { pushHistory, pushHistoryOf, setBitmapUuidWithHistory, setCurrentUuid } from './stored-uuids';
+import {
+  otherNodeSlots,
+  pushHistory,
+  pushHistoryOf,
+  setBitmapUuidWithHistory,
+  setCurrentUuid,
+} from './stored-uuids';
 import { storeVote } from './store-vote';
 
 /** A peer that resyncs us, or is about to. We take its UUID when that resync ends. */
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
   isSyncTarget(repl) || repl === ReplicationState.StartingSyncT || repl === ReplicationState.Behind;
-
-/** The peer is connected and not Diskless; its disk may still be attaching, or have failed. */
-export const isDiskful = ({ now }: PeerDevice): boolean =>
-  now.repl >= ReplicationState.Established && now.pdsk > DiskState.Diskless;
 
 /** `weak`: nodes that do not follow the Primary `peerDevice` into `uuid`. */
 export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: NodeMask): void {
@@ -46,12 +49,10 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
     if (device.now.disk === DiskState.UpToDate) outdate(device);
     return;
   }
-  const superblock = superblockOf(device);
-  const previous = superblock.currentUuid;
+  const previous = currentUuidOf(device);
   const got = rotateIntoBitmapSlots(device, weak, connection.lastDagtag);
-  for (const [node, slot] of superblock.peers.entries()) {
-    if (node === device.resource.nodeId || hasNode(weak, node)) continue;
-    if (slot.bitmapUuid === 0n || (slot.flags & PeerFlag.HAVE_BITMAP) === 0) continue;
+  for (const [node, slot] of otherNodeSlots(device)) {
+    if (hasNode(weak, node) || slot.bitmapUuid === 0n || (slot.flags & PeerFlag.HAVE_BITMAP) === 0) continue;
     noteSentNewUuid(device, node);
     setBitmapUuidWithHistory(device, node, uuid);
   }
@@ -73,11 +74,11 @@ function announce(from: PeerDevice, got: NodeMask): void {
   syncMetadata(device, (error) => {
     // Peers would take our UUIDs as confirmation that the new one is stored. They get the disk failure instead.
     if (error !== 0) return;
-    for (const peerDevice of device.peerDevices) {
+    for (const peerDevice of establishedPeers(device)) {
       const { repl, pdsk } = peerDevice.now;
       const isTold =
         !isOrBecomesAnyTarget(repl) || pdsk === DiskState.Diskless || hasNode(got, peerDevice.peerNodeId);
-      if (repl > ReplicationState.Off && isTold) sendUuids(peerDevice, 0n);
+      if (isTold) sendUuids(peerDevice, 0n);
     }
   });
 }
@@ -93,13 +94,13 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   noteExposedByPeer(peerDevice, uuid);
   storeVote(device);
   const primary = connection.now.peerRole === Role.Primary;
-  // A disk that is not UpToDate lacks earlier writes, so it must not take this UUID. A diskless Secondary takes it only if it reaches a
-  // disk.
-  const ownPrimary = device.resource.now.role === Role.Primary;
   // The UUID must be new: a disk that was attached after the Primary, then with a disk of its own, created it must not take it.
   const begins = !reportsUuid(peerDevice, uuid);
+  // A disk that is not UpToDate lacks earlier writes, so it must not take the UUID. A diskless Secondary takes it only if it reaches a disk.
   const follows =
-    device.backing === undefined ? ownPrimary : device.now.disk === DiskState.UpToDate && begins;
+    device.backing === undefined
+      ? device.resource.isPrimary
+      : device.now.disk === DiskState.UpToDate && begins;
   if (primary && follows && peerDevice.now.repl >= ReplicationState.Established) {
     // The Primary has just lost its disk. It may have voted for a change of ours that relied on that disk, so that change yields.
     if (peerDevice.now.pdsk === DiskState.UpToDate) device.resource.twopc.local?.yieldTo();
@@ -148,10 +149,8 @@ export function followPrimaryAfterSync({ device, peerNodeId: source, known }: Pe
 }
 
 /** The Primary has a UUID that excludes our disk, and that our source had not yet received or stored. `left`: our UUID before the resync. */
-function worksOnUnknownUuid(
-  { device, connection, now, session, peerUuid }: PeerDevice,
-  left: bigint,
-): boolean {
+function worksOnUnknownUuid(peer: PeerDevice, left: bigint): boolean {
+  const { device, connection, now, session, peerUuid } = peer;
   const uuid = now.pdsk === DiskState.UpToDate ? peerUuid : session.primaryWorksOn;
   return connection.now.peerRole === Role.Primary && !sameUuid(uuid, left) && isUnknownTo(device, uuid);
 }
@@ -179,7 +178,7 @@ function outdate(device: Device): void {
 /** The peer had our current UUID, and now has one that we do not know. */
 function hasMovedOn(peerDevice: PeerDevice, uuid: bigint): boolean {
   const superblock = peerDevice.device.backing?.superblock;
-  if (superblock === undefined || uuid === 0n || uuid === UUID_JUST_CREATED) return false;
+  if (superblock === undefined || !isRealUuid(uuid)) return false;
   if (!reportsUuid(peerDevice, superblock.currentUuid)) return false;
   return relationTo(lineageOf(superblock), uuid) === 'unknown';
 }

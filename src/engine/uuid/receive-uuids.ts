@@ -2,8 +2,10 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { isSetTo } from '../facts/data-trust';
 import { hasDisk, isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
+import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
 import { skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
@@ -17,17 +19,16 @@ import { noteReportedBasis } from '../out-of-sync/bitmap-basis';
 import { clearAllSlots } from '../out-of-sync/clear-bits';
 import { notePeersBits } from '../out-of-sync/peer-data';
 import { announceNeighbour } from '../out-of-sync/peers-in-sync';
-import { sendCurrentUuid, sendUuids } from '../send/announce';
+import { announcedBacking, sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
 import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
-import { isDiskful, receiveNewCurrent } from './receive-new-current';
+import { receiveNewCurrent } from './receive-new-current';
 import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
-import { holdsUuid } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
 import { storeVote } from './store-vote';
 
@@ -56,7 +57,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   const has = (flag: bigint): boolean => (flags & flag) !== 0n;
   let updated = false;
   const leftBehind = has(UUID_FLAG.NEW_DATAGEN) && isLeftBehind(peerDevice, received.nodeMask);
-  if (device.backing !== undefined && device.now.disk >= DiskState.Negotiating) {
+  if (announcedBacking(device) !== undefined) {
     learnNodes(device, received);
     if (skipsInitialSync(peerDevice, received)) {
       acceptInitialUuid(peerDevice, received);
@@ -65,8 +66,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     if (has(UUID_FLAG.NEW_DATAGEN)) receiveNewCurrent(peerDevice, received.currentUuid, received.nodeMask);
     if (detectFinishedResyncs(peerDevice)) {
       writeBitmap(device);
-      for (const other of device.peerDevices)
-        if (other !== peerDevice && other.now.repl > ReplicationState.Off) sendUuids(other, 0n);
+      for (const other of establishedPeers(device)) if (other !== peerDevice) sendUuids(other, 0n);
     }
     syncMetadata(device);
   } else if (followsPeer(peerDevice)) {
@@ -99,7 +99,7 @@ function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
   // These UUIDs belong to a handshake, or to a disk that the peer is attaching.
   if (!hasDisk(now)) return false;
-  return reportsUuid(peer, device.exposedUuid) && holdsUuid(exposedUuidPredecessor, received.currentUuid);
+  return reportsUuid(peer, device.exposedUuid) && isSetTo(exposedUuidPredecessor, received.currentUuid);
 }
 
 /**
@@ -169,20 +169,16 @@ const followsPeer = (peer: PeerDevice): boolean =>
  * The Primary writes without nodes that we, being diskless, still reach. Our vote must not give them quorum later, so we send them the new
  * UUID, which makes them Outdated.
  */
-function tellLeftBehind({ device, peerNodeId }: PeerDevice, { currentUuid, nodeMask }: PeerUuids): void {
-  for (const other of device.peerDevices)
-    if (other.peerNodeId !== peerNodeId && isDiskful(other) && hasNode(nodeMask, other.peerNodeId))
-      sendCurrentUuid(other, currentUuid, nodeMask);
+function tellLeftBehind(newer: PeerDevice, { currentUuid, nodeMask }: PeerUuids): void {
+  for (const other of otherDiskfulPeers(newer))
+    if (hasNode(nodeMask, other.peerNodeId)) sendCurrentUuid(other, currentUuid, nodeMask);
 }
 
 /** `new-current-uuid --clear-bitmap` on the peer: both disks are declared equal. */
-export function skipsInitialSync(peerDevice: PeerDevice, received: PeerUuids): boolean {
-  return (
-    peerDevice.now.repl === ReplicationState.Established &&
-    (received.flags & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n &&
-    superblockOf(peerDevice.device).currentUuid === UUID_JUST_CREATED
-  );
-}
+export const skipsInitialSync = ({ now, device }: PeerDevice, received: PeerUuids): boolean =>
+  now.repl === ReplicationState.Established &&
+  (received.flags & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n &&
+  superblockOf(device).currentUuid === UUID_JUST_CREATED;
 
 export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): void {
   const { device, resource } = peerDevice;
@@ -195,8 +191,7 @@ export function acceptInitialUuid(peerDevice: PeerDevice, received: PeerUuids): 
     raiseDisk(device, 'operator');
     peerDevice.next.pdsk = DiskState.UpToDate;
   });
-  for (const other of device.peerDevices) {
-    if (other.now.repl === ReplicationState.Off) continue;
+  for (const other of establishedPeers(device)) {
     if (other.now.pdsk === DiskState.Diskless) sendUuids(other, UUID_FLAG.SKIP_INITIAL_SYNC);
     // That peer still knows our UUID as just created, and would take that value after a resync from here.
     else if (other !== peerDevice) sendUuids(other, 0n);

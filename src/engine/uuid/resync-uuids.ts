@@ -3,7 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, hasNewerUuidThan } from '../facts/data-trust';
 import { peerMayLackWrites } from '../facts/equal-uuids';
-import { isAnnounced, lineageOf, relationTo, remembers, reportsUuid, sameUuid } from '../model/lineage';
+import { lineageOf, relationTo, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
@@ -13,6 +13,7 @@ import { noteCalledInSync } from '../out-of-sync/bitmap-basis';
 import { forgetCrash, noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
 import {
+  otherNodeSlots,
   pushHistoryOf,
   rememberCurrent,
   setBitmapUuid,
@@ -44,10 +45,8 @@ export function noteHandshakeUuid({ known, device }: PeerDevice): void {
 }
 
 /** Entering SyncTarget or PausedSyncT (part of the commit). */
-export function noteResyncStart(peerDevice: PeerDevice): void {
-  const { device } = peerDevice;
-  peerDevice.known.rsStartUuid = superblockOf(device).currentUuid;
-
+export function noteResyncStart({ device, known }: PeerDevice): void {
+  known.rsStartUuid = superblockOf(device).currentUuid;
   rotateIntoBitmapSlots(device, NO_NODES);
 }
 
@@ -64,9 +63,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   const keepsItsUuid = sameUuid(peerDevice.known.rsStartUuid, uuids.currentUuid);
   pushHistoryOf(device, uuids);
   let behind = NO_NODES;
-  for (const [node, slot] of superblock.peers.entries()) {
-    if (node === device.resource.nodeId || !isAnnounced(slot)) continue;
-    const { bitmapUuid } = slot;
+  for (const [node, { bitmapUuid }] of otherNodeSlots(device)) {
     const atSource = node === peerDevice.peerNodeId ? 'in-sync' : readBitmapUuid(uuids.bitmapUuids[node]);
     // The node has the source's UUID or a later one, apart from out-of-sync blocks.
     const differs = atSource === 'differs' && bitmapUuid !== 0n;
@@ -85,11 +82,8 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   }
   noteMayLackWrites(device, peerMayLackWrites(peerDevice));
   // Our last writes as a crashed Primary belong to a UUID that we have left.
-  if (
-    !sameUuid(superblock.currentUuid, uuids.currentUuid) &&
-    targetRunOf(peerDevice)?.isSourceCrashedPrimary !== true
-  )
-    forgetCrash(device);
+  const leavesUuid = !sameUuid(superblock.currentUuid, uuids.currentUuid);
+  if (leavesUuid && targetRunOf(peerDevice)?.isSourceCrashedPrimary !== true) forgetCrash(device);
   if (isForgottenAncestor(peerDevice, superblock.currentUuid)) rememberCurrent(device);
   setCurrentUuid(device, uuids.currentUuid);
   // For a resync from another source this is the starting UUID: nodes that miss that resync stay at it.

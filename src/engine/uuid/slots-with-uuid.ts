@@ -1,7 +1,7 @@
 /** Which slots of the bitmap can be copied for a node that has another node's UUID (engine.md 4.8, 5.7). */
+import { isSetTo } from '../facts/data-trust';
 import { slotOf, superblockOf } from '../model/meta-data';
 import { type Device } from '../model/objects';
-import { holdsUuid } from './uuid-entries';
 
 /**
  * Indexes of the slots with the same bitmap UUID as that of node `from`, its own first, but not the one of node `to`.
@@ -14,7 +14,7 @@ export function slotsWithSameUuid(device: Device, from: number, to: number): rea
   if (bitmapIndex < 0) return [];
   const others = superblock.peers.filter(
     (other, node) =>
-      node !== from && node !== to && other.bitmapIndex >= 0 && holdsUuid(other.bitmapUuid, bitmapUuid),
+      node !== from && node !== to && other.bitmapIndex >= 0 && isSetTo(other.bitmapUuid, bitmapUuid),
   );
   return [bitmapIndex, ...others.map((other) => other.bitmapIndex)];
 }

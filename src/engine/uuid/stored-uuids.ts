@@ -3,7 +3,8 @@
  * makes it dirty; the caller decides when it is written.
  */
 import { DiskState, Role } from '../../control/contract/states';
-import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { type PeerSlot09 } from '../../metadata/superblock-09';
+import { isRealUuid } from '../facts/data-trust';
 import { isAnnounced, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type Device } from '../model/objects';
@@ -11,6 +12,12 @@ import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { setExposedUuid } from '../state/exposed-uuid';
 
 const PRIMARY_BIT = 1n;
+
+/** The entries of the other nodes that exist, with their node ids. */
+export const otherNodeSlots = (device: Device): [number, PeerSlot09][] =>
+  [...superblockOf(device).peers.entries()].filter(
+    ([node, slot]) => node !== device.resource.nodeId && isAnnounced(slot),
+  );
 
 /** The primary bit follows the committed role. The exposed UUID follows without a log line, except on an Inconsistent Primary. */
 export function setCurrentUuid(device: Device, uuid: bigint): void {
@@ -55,7 +62,7 @@ export function pushHistoryOf(device: Device, { historyUuids, bitmapUuids }: Pee
 export function pushHistory(device: Device, uuid: bigint): void {
   const superblock = superblockOf(device);
   const value = withoutPrimaryBit(uuid);
-  if (value === 0n || value === UUID_JUST_CREATED || sameUuid(value, superblock.currentUuid)) return;
+  if (!isRealUuid(value) || sameUuid(value, superblock.currentUuid)) return;
   const { historyUuids } = superblock;
   markDirty(device);
   if (historyUuids[0] === 0n) {

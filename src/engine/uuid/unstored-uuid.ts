@@ -4,12 +4,12 @@
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
+import { isSetTo } from '../facts/data-trust';
 import { hasDisk } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
 import { type PeerDeviceChange } from '../model/state-change';
-import { holdsUuid } from './uuid-entries';
 
 export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerUuids): void {
   // A sync target reports its source's UUID, and a diskless peer the exposed one: neither describes its disk.
@@ -18,8 +18,7 @@ export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerU
   if (unstoredUuid !== undefined && !sameUuid(unstoredUuid.stored, currentUuid))
     peer.known.unstoredUuid = undefined;
   if (sameUuid(reportedUuid.uuid, currentUuid)) return;
-  const since = peer.resource.host.ports.scheduler.now();
-  peer.known.reportedUuid = { uuid: currentUuid, former: reportedUuid.uuid, since };
+  peer.known.reportedUuid = { uuid: currentUuid, former: reportedUuid.uuid, since: peer.resource.time };
 }
 
 /** Part of every commit. */
@@ -34,7 +33,7 @@ const assumedUuid = ({ device, slot }: PeerDevice): bigint => slot?.bitmapUuid |
 
 /** The peer may have died right after its last report: detecting that takes this long. */
 function hasJustReported({ known, connection: { options }, resource }: PeerDevice): boolean {
-  const elapsed = resource.host.ports.scheduler.now() - known.reportedUuid.since;
+  const elapsed = resource.time - known.reportedUuid.since;
   return elapsed <= options.pingInt * 1000 + options.pingTimeout * 200;
 }
 
@@ -43,5 +42,5 @@ export function isAsItWasLost(peer: PeerDevice, uuid: bigint, flags: bigint): bo
   if (peer.known.unstoredUuid === undefined) return false;
   const { assumed, stored } = peer.known.unstoredUuid;
   if ((flags & UUID_FLAG.INCONSISTENT) === 0n) return false;
-  return holdsUuid(uuid, stored) && sameUuid(assumedUuid(peer), assumed);
+  return isSetTo(uuid, stored) && sameUuid(assumedUuid(peer), assumed);
 }

@@ -2,11 +2,12 @@
  * A new current UUID is unused until a write completes under it, and until then stands for the same data as its predecessor. A Primary that
  * fails or is cut off before its peers get the UUID withdraws it. Otherwise it would be unknown to all, and look like a split brain.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
 import { hasDisk, weakNodes } from '../facts/derived';
 import { follows } from '../facts/node-data';
+import { establishedPeers } from '../facts/peer-devices';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
 import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hasUnstoredUuid, superblockOf, syncMetadata } from '../model/meta-data';
@@ -34,16 +35,13 @@ export function noteUsed(device: Device): void {
 
 /** Exposes the UUID that a returning peer has, which is one of `equivalentUuids`. */
 export function exposeEquivalent(device: Device, uuid: bigint): void {
-  logLine(
-    device,
-    'info',
-    `No write has completed under ${hex16(device.exposedUuid)}, going on from ${hex16(uuid)}`,
-  );
+  const text = `No write has completed under ${hex16(device.exposedUuid)}, going on from ${hex16(uuid)}`;
+  logLine(device, 'info', text);
   setExposedUuid(device, uuid);
   device.known.exposedUuidPredecessor = 0n;
   // A peer that still remembers the unused UUID as ours would never become UpToDate again.
-  for (const peer of device.peerDevices)
-    if (peer.now.repl >= ReplicationState.Established && peer.reportedDisk !== DiskState.UpToDate)
+  for (const peer of establishedPeers(device))
+    if (peer.reportedDisk !== DiskState.UpToDate)
       sendCurrentUuid(peer, device.exposedUuid, nodeBit(peer.peerNodeId));
   device.newUuid.need();
   device.resource.host.actions.restartAllWrites(device.resource);
@@ -60,7 +58,7 @@ export function takeBackOnDemotion(device: Device): void {
 
 /** Called before a newly created current UUID is stored. It needs to be withdrawable only if a connected peer or tiebreaker may miss it. */
 export function noteUnusedOnDisk(device: Device, predecessor: bigint): void {
-  const hasPeer = device.peerDevices.some(({ now }) => now.repl > ReplicationState.Off);
+  const hasPeer = establishedPeers(device).length > 0;
   if (hasPeer && device.newUuid.isBeingCreated) storePredecessor(device, predecessor);
 }
 
@@ -79,7 +77,7 @@ function storePredecessor(device: Device, predecessor: bigint): void {
 export function takeBackOnAttach(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
-  const reports = device.peerDevices.flatMap(({ now, uuids }) => (hasDisk(now) ? (uuids ?? []) : []));
+  const reports = device.peerDevices.filter(({ now }) => hasDisk(now)).flatMap(({ uuids }) => uuids ?? []);
   const isKnown = (uuid: bigint): boolean =>
     sameUuid(uuid, device.exposedUuid) || reports.some((report) => relationTo(report, uuid) !== 'unknown');
   if (sameUuid(predecessor, device.exposedUuid) || (isKnown(predecessor) && !isKnown(currentUuidOf(device))))
@@ -110,11 +108,8 @@ export function takeBackOnDisk(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
   const { currentUuid, peers } = superblockOf(device);
-  logLine(
-    device,
-    'info',
-    `No write has completed under ${hex16(currentUuid)}, going back to ${hex16(predecessor)}`,
-  );
+  const text = `No write has completed under ${hex16(currentUuid)}, going back to ${hex16(predecessor)}`;
+  logLine(device, 'info', text);
   forgetUnusedOnDisk(device);
   peers.forEach(({ bitmapUuid }, node) => {
     if (sameUuid(bitmapUuid, predecessor)) setBitmapUuid(device, node, 0n);
@@ -122,11 +117,8 @@ export function takeBackOnDisk(device: Device): void {
   setCurrentUuid(device, predecessor);
   pushHistory(device, currentUuid);
   syncMetadata(device);
-  for (const peer of device.peerDevices)
-    if (
-      follows(peer) &&
-      [peer.peerUuid, peer.announced.currentUuid].some((uuid) => sameUuid(uuid, currentUuid))
-    )
+  for (const peer of device.peerDevices.filter(follows))
+    if (sameUuid(peer.peerUuid, currentUuid) || sameUuid(peer.announced.currentUuid, currentUuid))
       sendUuids(peer, UUID_FLAG.NEW_DATAGEN, weakNodes(committedDevice(device), 'new'));
 }
 
