@@ -109,14 +109,12 @@ export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
   });
 }
 
-/** `uuid` was created from the exposed UUID and no peer has received it, so both stand for the same data. */
-export function isUnwritten({ exposedUuid, known: { unannouncedUuid } }: Device, uuid: bigint): boolean {
+/** `uuid` is the exposed UUID, or was created from it and no peer has received it: both then stand for the same data. */
+export function standsForExposed({ exposedUuid, known: { unannouncedUuid } }: Device, uuid: bigint): boolean {
+  if (sameUuid(uuid, exposedUuid)) return true;
   if (unannouncedUuid === undefined) return false;
   return sameUuid(unannouncedUuid.uuid, uuid) && sameUuid(unannouncedUuid.predecessor, exposedUuid);
 }
-
-export const standsForExposed = (device: Device, uuid: bigint): boolean =>
-  sameUuid(uuid, device.exposedUuid) || isUnwritten(device, uuid);
 
 /**
  * The Primary has written without this disk, and has no other UpToDate disk now: this one lacks those writes (engine.md

@@ -24,16 +24,16 @@ export function whoLacksWrites(peerDevice: PeerDevice): 'we' | 'peer' | undefine
   return we ? 'we' : 'peer';
 }
 
-/** Our UUIDs say that the peer is in sync, and blocks are out of sync for it: the end of a resync got lost, and writes with it. */
-export const hasBitsWithoutBitmapUuid = (peer: PeerDevice): boolean =>
-  lacksOurWrites(peer) && currentUuidOf(peer.device) !== UUID_JUST_CREATED;
-
-/** In a two-node cluster, our disk has writes that the peer lacks despite equal UUIDs. After a crash, the crash decides instead. */
-export const hasMoreThanUuidsSay = (peerDevice: PeerDevice): boolean =>
-  !hasThirdNode(peerDevice) &&
-  !peerDevice.device.crashedPrimary &&
-  !peerDevice.device.mayLackWrites &&
-  hasBitsWithoutBitmapUuid(peerDevice);
+/**
+ * In a two-node cluster, our disk has writes that the peer lacks despite equal UUIDs: the end of a resync got lost, and writes with it.
+ * After a crash, the crash decides instead.
+ */
+export const hasMoreThanUuidsSay = (peer: PeerDevice): boolean =>
+  !hasThirdNode(peer) &&
+  !peer.device.crashedPrimary &&
+  !peer.device.mayLackWrites &&
+  lacksOurWrites(peer) &&
+  currentUuidOf(peer.device) !== UUID_JUST_CREATED;
 
 /**
  * An Outdated disk may lack the out-of-sync blocks although the UUIDs are equal: it finished a resync unnoticed while its source
@@ -41,9 +41,8 @@ export const hasMoreThanUuidsSay = (peerDevice: PeerDevice): boolean =>
  */
 export function waitsForBitmapResync({ peerDevice, old, new: now }: OpenPeerDeviceChange): boolean {
   if (now.pdsk !== DiskState.UpToDate || !peerDevice.connection.capabilities.resyncsEqualUuids) return false;
-  return (
-    outOfSyncBits(peerDevice) > 0 && (old.repl >= ReplicationState.Established || hasThirdNode(peerDevice))
-  );
+  if (outOfSyncBits(peerDevice) === 0) return false;
+  return old.repl >= ReplicationState.Established || hasThirdNode(peerDevice);
 }
 
 /** The peer has our current UUID according to its bitmap UUID, but blocks are out of sync. */
@@ -56,13 +55,10 @@ export const lacksOurWrites = (peer: PeerDevice): boolean =>
  * third node may resync it to ours without them, and it would count as in sync.
  */
 export function hasUnsharedWrites({ device, peers }: DeviceChange): boolean {
-  const hasAll = (nodeId: number): boolean =>
-    peers.some(
-      ({ peerDevice, new: now }) =>
-        peerDevice.peerNodeId === nodeId &&
-        now.repl === ReplicationState.Established &&
-        now.pdsk === DiskState.UpToDate,
-    );
+  const inSync = peers.filter(
+    ({ new: { repl, pdsk } }) => repl === ReplicationState.Established && pdsk === DiskState.UpToDate,
+  );
+  const hasAll = (nodeId: number): boolean => inSync.some((peer) => peer.peerDevice.peerNodeId === nodeId);
   return peerSlotsOf(device).some(
     ({ flags, bitmapIndex }, nodeId) =>
       (flags & PeerFlag.HAVE_BITMAP) !== 0 && !hasAll(nodeId) && slotBits(device, bitmapIndex) > 0,

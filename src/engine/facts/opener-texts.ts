@@ -6,6 +6,7 @@ import { type Device, type Resource } from '../model/objects';
 
 /** Only the newest nine openers and the oldest one are listed. */
 const NAMED = 9;
+const newestOpeners = ({ io }: Device) => io.openFiles.slice(-NAMED).reverse();
 
 /** The openers of all devices, added to a refusal with `code`: openers prevent a demotion, and the loss of the last UpToDate data. */
 export const openerTexts = ({ devices }: Resource, code: number): readonly string[] =>
@@ -14,12 +15,8 @@ export const openerTexts = ({ devices }: Resource, code: number): readonly strin
 export function openersOf(device: Device): string[] {
   const { minor, openCount, writable } = device;
   if (openCount === 0) return [];
-  const head =
-    `/dev/drbd${minor} open_cnt:${openCount}, writable:${Number(writable)}; ` + 'list of openers follows';
-  const texts = device.io.openFiles
-    .slice(-NAMED)
-    .reverse()
-    .map((file) => openedText(minor, file));
+  const head = `/dev/drbd${minor} open_cnt:${openCount}, writable:${Number(writable)}; list of openers follows`;
+  const texts = newestOpeners(device).map((file) => openedText(minor, file));
   const [oldest, ...unnamed] = device.io.openFiles.slice(0, -NAMED);
   if (oldest !== undefined) texts.push((unnamed.length > 0 ? '[...]\n' : '') + openedText(minor, oldest));
   return [head, ...texts];
@@ -36,19 +33,16 @@ export function openersInShort(device: Device): string {
 }
 
 /** The newest openers, as structured data. */
-export const deviceOpeners = ({ minor, vnr: volume, resource, io }: Device): readonly DeviceOpener[] =>
-  io.openFiles
-    .slice(-NAMED)
-    .reverse()
-    .map(({ identity: { command, pid }, writable, since }) => ({
-      resource: resource.name,
-      volume,
-      minor,
-      command,
-      pid,
-      writable,
-      since,
-    }));
+export function deviceOpeners(device: Device): readonly DeviceOpener[] {
+  const where = { resource: device.resource.name, volume: device.vnr, minor: device.minor };
+  return newestOpeners(device).map(({ identity: { command, pid }, writable, since }) => ({
+    ...where,
+    command,
+    pid,
+    writable,
+    since,
+  }));
+}
 
 const openedText = (minor: number, { identity, since }: OpenedBy): string =>
   `drbd${minor} opened by ${identity.command} (pid ${identity.pid}) at ${localTime(since, ' ')}`;

@@ -170,11 +170,7 @@ const isSettled = ({ twopc, devices }: Resource): boolean =>
   !twopc.asksCluster && !devices.some(hasConsistentDisk);
 
 const hasConsistentDisk = ({ now, peerDevices }: Device): boolean =>
-  now.disk === DiskState.Consistent ||
-  peerDevices.some(
-    (peer) =>
-      peer.connection.now.cstate === ConnectionState.Connected && peer.now.pdsk === DiskState.Consistent,
-  );
+  now.disk === DiskState.Consistent || peerDevices.some((peer) => peer.now.pdsk === DiskState.Consistent);
 /** A volume has no UpToDate disk, and a peer that may have one has responded: from there, connecting takes half a second. */
 const expectsData = ({ devices, connections }: Resource): boolean =>
   connections.some(({ now, link }) => now.cstate === ConnectionState.Connecting && link.hasReachedPeer) &&

@@ -24,12 +24,8 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
   };
   changeClusterWide(resource, change, () => {
     // Sanitize decides whether data are accessible: the disk that came back may have been lost again.
-    if (kind === 'primary-resume')
-      setState(
-        resource,
-        { awaitsOutdating: false },
-        { tag: 'primary-resumed', hard: true, forceRecalc: true },
-      );
+    const options = { tag: 'primary-resumed', hard: true, forceRecalc: true };
+    if (kind === 'primary-resume') setState(resource, { awaitsOutdating: false }, options);
     refreshDerivedState(resource, kind);
     wakeStateWaiters(resource);
   });

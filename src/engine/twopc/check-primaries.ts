@@ -2,31 +2,27 @@
 import { StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
 import { isOpenReadOnly } from '../facts/derived';
-import { ownNode, type Resource } from '../model/objects';
+import { type Connection, ownNode, type Resource } from '../model/objects';
 import { type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, type NodeMask, nodesIn } from '../node-mask';
 
+const allowsTwo = ({ options }: Connection): boolean => options.allowTwoPrimaries;
+
 export function checkPrimaries(resource: Resource, change: ClusterChange, outcome: ClusterOutcome): number {
-  if (change.kind === 'connect' && resource.devices.some(isOpenReadOnly)) {
-    const refused = resource.connections.some(
-      (peer) => !peer.options.allowTwoPrimaries && hasNode(outcome.primaryNodes, peer.peerNodeId),
-    );
-    if (refused) return StateCode.PrimaryReader;
-  }
-  const primaries = nodesIn(outcome.primaryNodes);
-  if (primaries.length <= 1) return StateCode.ClusterWideSuccess;
-  if (!resource.connections.some((connection) => connection.options.allowTwoPrimaries)) {
-    return StateCode.TwoPrimaries;
-  }
+  const excludesReaders = (peer: Connection): boolean =>
+    !allowsTwo(peer) && hasNode(outcome.primaryNodes, peer.peerNodeId);
+  const hasReaders = resource.devices.some(isOpenReadOnly);
+  if (change.kind === 'connect' && hasReaders && resource.connections.some(excludesReaders))
+    return StateCode.PrimaryReader;
+  if (nodesIn(outcome.primaryNodes).length <= 1) return StateCode.ClusterWideSuccess;
+  if (!resource.connections.some(allowsTwo)) return StateCode.TwoPrimaries;
   if ((outcome.primaryNodes & outcome.weakNodes) === NO_NODES) return StateCode.ClusterWideSuccess;
   const servers = complement(outcome.weakNodes);
   if (servers === NO_NODES) return StateCode.WeaklyConnected;
   const diskful = resource.devices.some((device) => device.now.disk > DiskState.Diskless);
   if (hasNode(outcome.primaryNodes, resource.nodeId) && diskful) return StateCode.WeaklyConnected;
-  const all = resource.connections
-    .filter((connection) => hasNode(servers, connection.peerNodeId))
-    .every((connection) => connection.options.allowTwoPrimaries);
-  return all ? StateCode.ClusterWideSuccess : StateCode.TwoPrimaries;
+  const serving = resource.connections.filter(({ peerNodeId }) => hasNode(servers, peerNodeId));
+  return serving.every(allowsTwo) ? StateCode.ClusterWideSuccess : StateCode.TwoPrimaries;
 }
 
 /** Adds this node to the Primaries. If it has access to data, the nodes outside `reachable` will miss its writes. */

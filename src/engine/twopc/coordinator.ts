@@ -333,8 +333,8 @@ class Coordinator implements LocalTransaction {
     if (last) {
       logLine(this.resource, 'error', `FATAL: Local commit of already committed ${this.tid} failed! `);
       // The peers assume that the change was made, so they are sent our real state.
-      const peers = this.resource.connections.filter(isConnected);
-      for (const one of peers.flatMap(({ peerDevices }) => peerDevices)) sendState(one);
+      for (const peer of this.resource.connections.filter(isConnected))
+        for (const one of peer.peerDevices) sendState(one);
     } else this.sendVerdict('P_TWOPC_ABORT');
     this.finish(code);
   }

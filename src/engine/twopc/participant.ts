@@ -70,20 +70,18 @@ export function onPrepareResize(from: Connection, packet: PrepareResize): void {
 
 export function onPrepare(from: Connection, packet: Prepare, resize?: PrepareResize): void {
   const { resource } = from;
-  const { twopc } = resource;
-  const running = twopc.remote;
+  const { remote: running, local, seenAborts } = resource.twopc;
   if (running !== undefined) {
     if (keyOf(running.packet) === keyOf(packet)) return onDuplicate(running, from);
     return reject(from, packet, running.packet.tid);
   }
-  const local = twopc.local;
   if (local?.preparing) {
     if (packet.initiatorNodeId > resource.nodeId) return reject(from, packet, local.tid);
     const text = `Aborting local state change ${local.tid} to yield to remote state change ${packet.tid}.`;
     logLine(resource, 'info', text);
     local.yieldTo();
   }
-  if (twopc.seenAborts.delete(keyOf(packet))) return;
+  if (seenAborts.delete(keyOf(packet))) return;
   const staysAway = from.now.cstate !== ConnectionState.Connected && hangsTooLongFor(from);
   if (comparesUuids(packet) && (isChangingUuid(resource) || staysAway)) {
     askToRetry(from, packet);

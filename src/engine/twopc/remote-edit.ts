@@ -80,9 +80,8 @@ function editEmpty({ resource, packet }: RemoteTransaction, agreed: Agreed | und
 /** Consistent disks become UpToDate again, unless a diskless Primary or a reconciliation forbids it (engine.md 6.4). */
 export function becomeUpToDate(resource: Resource): void {
   if (resource.devices.some(hasReconcileHold)) return;
-  for (const device of resource.devices) {
+  for (const device of resource.devices)
     if (device.next.disk === DiskState.Consistent) raiseDisk(device, 'cluster');
-  }
 }
 
 /** The peer that will become Outdated in a resync that two other nodes are about to start. */
