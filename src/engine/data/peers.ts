@@ -1,6 +1,7 @@
 /** What several parts of the data path ask about a peer, or record for it. */
 import { DiskState } from '../../control/contract/states';
-import { becomes, isConnected } from '../facts/derived';
+import { isConnected } from '../facts/derived';
+import { becomes } from '../facts/transitions';
 import { type Connection, type PeerDevice, type Resource } from '../model/objects';
 import { type SectorRange } from '../model/sector-range';
 import { type PeerDeviceChange } from '../model/state-change';

@@ -1,7 +1,8 @@
 /** Tracks whether a sync target's data come from a stable source, alone or among several sources (engine.md 5.11). */
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isKnownDisk } from '../../facts/data-trust';
-import { ceases, isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
+import { isSyncTarget, losesPrimary, peerSays } from '../../facts/derived';
+import { ceases } from '../../facts/transitions';
 import { hasStableSource } from '../../facts/stable-source';
 import { reportsUuid } from '../../model/lineage';
 import { type Device, type PeerDevice } from '../../model/objects';

@@ -6,7 +6,8 @@
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { becomes, gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
+import { gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
+import { becomes } from '../../facts/transitions';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
 import { type TargetRun, targetRunOf } from '../../model/resync-run';

@@ -1,6 +1,6 @@
 /** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { becomes } from '../../facts/derived';
+import { becomes } from '../../facts/transitions';
 import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';

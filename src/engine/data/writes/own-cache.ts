@@ -5,7 +5,8 @@
 import { DiskState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isDetached, isSetTo } from '../../facts/data-trust';
-import { becomes, getsEstablished, peerSays } from '../../facts/derived';
+import { getsEstablished, peerSays } from '../../facts/derived';
+import { becomes } from '../../facts/transitions';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
 import { isElsewhere } from '../../facts/unflushed-writes';

@@ -1,7 +1,7 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { isDetached, isStale } from '../../facts/data-trust';
-import { ceases } from '../../facts/derived';
+import { ceases } from '../../facts/transitions';
 import { hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
 import { type Connection, type PeerDevice } from '../../model/objects';

@@ -1,6 +1,7 @@
 /** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
 import { ConnectionState, ReplicationState } from '../../../control/contract/states';
-import { becomes, isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
+import { isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
+import { becomes } from '../../facts/transitions';
 import { isBlocked } from '../../facts/may-write';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { ReadRequest } from '../../model/read-request';
