@@ -74,8 +74,8 @@ const mutations = [
   {
     name: 'bitmap-of-a-crash-ignored',
     file: 'disk/backing-device.ts',
-    find: 'if (error === 0) this.useBitmap(bitmap);',
-    replace: 'if (error === 0) this.useBitmap(bitmap); bitmap.clearAll(0);',
+    find: 'if (recovery === undefined) finish(0);',
+    replace: 'bitmap.clearAll(0); if (recovery === undefined) finish(0);',
   },
   {
     name: 'announce-what-is-not-known',

@@ -17,6 +17,8 @@ function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
 
 /** `data`: the policy pass_on keeps the disk. Errors of meta-data, flushes and FUA writes, which may hold a flush, always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
+  // The disk may have dropped its cache, so after a crash of the daemon the activity log counts, as after a power cut.
+  device.backing?.bitmap.setComplete(false);
   if (device.now.disk <= DiskState.Failed) return;
   noteDiskRefusal(device, causeOf(device, place));
   if (device.diskOptions?.onIoError === 'pass_on' && kind === 'data') {
