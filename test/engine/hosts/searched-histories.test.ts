@@ -569,6 +569,10 @@ test.each([
     'two-disks-client-linstor',
     'isolate b; power-off c,; power-off a, 1000 ms; heal; up c, 1000 ms; del-peer c a, 100 ms; forget-peer c a, 30000 ms; adjust c',
   ],
+  [
+    'tiebreaker-both',
+    'manager b; luck 16596; resize b, until disk-operation 2; fail b writes; isolate a; heal a b,; wait, until disk-operation 8; fail a flushes 0.3; mend b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -662,4 +666,10 @@ test('an old Primary loses the vote of a node whose newer disk is detached', () 
   if (managed === undefined) throw new Error('the layout has no manager');
   const { findings } = withCluster(managed, (cluster) => all.forEach((step) => playStep(cluster, step)));
   expect(findings).toEqual([]);
+});
+
+test('a daemon that crashes just after its disk has lost the cache resyncs the activity log', () => {
+  const steps = 'load later=2; pull a, until change 1; crash a, 2.8 ms; mend a';
+  const history = parseHistory([...(layouts.get('tiebreaker-io-error') ?? []), steps].join('; '));
+  expect(playHistory(history)).toBe('a gets an I/O error although a majority is well and connected');
 });
