@@ -42,10 +42,10 @@ const hasThirdDisk = ({ peerDevices }: Device): boolean => peerDevices.filter(wa
 export const mayHaveMajorityWithClient = (device: Device): boolean =>
   device.resource.usesQuorum && hasThirdDisk(device) && !device.peerDevices.every(wantsBitmap);
 
-/** Unless we are the Primary, our neighbours that reach the disk, or a diskless Primary, can make it UpToDate without us. */
+/** Unless we are or become the Primary, our neighbours that reach the disk, or a diskless Primary, can make it UpToDate without us. */
 function mayBeRaisedByOthers(peerDevice: PeerDevice): boolean {
   const { resource, device, peerNodeId } = peerDevice;
-  if (!resource.usesQuorum || (resource.isPrimary && resource.next.role === Role.Primary)) return false;
+  if (!resource.usesQuorum || resource.next.role === Role.Primary) return false;
   if (hasNode(resource.members, peerNodeId)) return true;
   return mayHaveMajorityWithClient(device) && hasOwnData(device) && !lacksOurUuid(peerDevice);
 }

@@ -15,12 +15,12 @@ import { isOrBecomesSyncTarget } from './derived';
 export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
 
+const servesVotedData = (peer: PeerDevice): boolean => servesData(peer) && knowsVote(peer);
+
 /** A diskless node reports no earlier UUIDs, but an UpToDate disk with the same current UUID does. */
 const hasUuidThatKnowsVote = (peer: PeerDevice): boolean =>
   knowsVote(peer) ||
-  peer.device.peerDevices.some(
-    (one) => servesData(one) && sameUuid(one.peerUuid, peer.peerUuid) && knowsVote(one),
-  );
+  peer.device.peerDevices.some((one) => servesVotedData(one) && sameUuid(one.peerUuid, peer.peerUuid));
 
 export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
   backing !== undefined &&
@@ -119,12 +119,13 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
 
 /**
  * The peer lacks the UUID of our vote, and the Primary of that UUID is gone. It connected before we voted, has lost its sync source, or is
- * an old Primary that we accepted while we had a disk.
+ * an old Primary that we accepted while we had a disk. Any other needs a promotion, which an UpToDate disk with that UUID has to agree to.
  */
 export const holdsStaleVote = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
   peer.device.vote.uuid !== 0n &&
-  (isStale(peer.now.pdsk) || peer.connection.now.peerRole === Role.Primary) &&
+  (peer.connection.now.peerRole === Role.Primary ||
+    (isStale(peer.now.pdsk) && !peer.device.peerDevices.some(servesVotedData))) &&
   !peer.device.peerDevices.some(isWorkingPrimary) &&
   withholdsVote(peer, peer.now.pdsk, peer.connection.now.peerRole);
 
