@@ -6,8 +6,14 @@ import { noteDroppedWrite, noteOwedFlushError } from '../data/writes/own-cache';
 import { servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
-import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
-import { NO_NODES, nodeBit, nodesOf } from '../node-mask';
+import {
+  type Device,
+  directlyConnected,
+  type PeerDevice,
+  type Resource,
+  wantsBitmap,
+} from '../model/objects';
+import { NO_NODES, nodesOf } from '../node-mask';
 import { noteFormerConnection } from '../reactions/finish-link';
 import { afterPromotion, noteWhyPrimary } from '../roles/set-role';
 import { sendUuids } from '../send/announce';
@@ -68,8 +74,13 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
   }
 }
 
-export function recallVotes(resource: Resource, { votes = [], leftDisks = [] }: ResourceRecord): void {
-  for (const node of leftDisks) noteLeftDisks(resource, nodeBit(node), true);
+/** A peer that is connected by now no longer counts as left. */
+export function recallLeftDisks(resource: Resource, { leftDisks = [] }: ResourceRecord): void {
+  const left = nodesOf(leftDisks.map((peerNodeId) => ({ peerNodeId })));
+  noteLeftDisks(resource, left & ~directlyConnected(resource), true);
+}
+
+export function recallVotes(resource: Resource, { votes = [] }: ResourceRecord): void {
   keepVotes(resource, nodesOf(resource.connections.filter(({ peerNodeId }) => votes.includes(peerNodeId))));
 }
 

@@ -7,9 +7,11 @@ import { type Connection, type Resource } from '../model/objects';
 import { nodesIn } from '../node-mask';
 import { type TimerHandle } from '../ports';
 import { noteWhyPrimary } from '../roles/set-role';
+import { refreshDerivedState } from '../state/transaction';
 import { canServe } from './await-peer';
 import {
   recallDroppedWrites,
+  recallLeftDisks,
   recallPrimaryPeers,
   recallRole,
   recallSharedUuids,
@@ -30,21 +32,16 @@ const LONGEST_HANG = 70_000;
 /** Milliseconds between two checks when no event arrives. */
 const LOOK = 100;
 
-/** `recalled`: the resource has the record's votes again. Later stages keep this: the set-up is skipped if a command has done it. */
-type SetUp = 'setting-up' | 'recalled';
 type Stage =
-  | { readonly kind: SetUp }
-  | { readonly kind: 'over'; readonly setUp: SetUp }
+  | { readonly kind: 'setting-up' | 'recalled' | 'over' }
   | {
       readonly kind: 'waiting' | 'promoting';
-      readonly setUp: SetUp;
       readonly peersUntil: number;
       deadline: number;
       readonly lastDeadline: number;
       readonly done: (failure: string | undefined) => void;
     };
 type Waiting = Extract<Stage, { readonly peersUntil: number }>;
-const setUpOf = (stage: Stage): SetUp => ('setUp' in stage ? stage.setUp : stage.kind);
 
 /**
  * The peer responds, but the cluster has not yet agreed to the connection: other resources are ahead in the queue, or a disk that hangs on
@@ -79,7 +76,7 @@ export class Resumption {
   /** What the next daemon resumes from, if this one crashes first. */
   get recordForCrash(): ResourceRecord {
     const { attachedAnew, mayHaveAgreedToPromotion: missedPromotion } = this.data;
-    const resource = setUpOf(this.stage) === 'recalled' ? this.resource : undefined;
+    const resource = this.stage.kind === 'setting-up' ? undefined : this.resource;
     const voting = resource && { votes: votesOf(resource), leftDisks: nodesIn(resource.leftDisks) };
     return { ...this.record, ...voting, attachedAnew: [...attachedAnew], missedPromotion };
   }
@@ -115,6 +112,7 @@ export class Resumption {
       if (this.after === 'crash' && this.wasPrimary)
         data.giveUp(`the disk of minor ${device.minor} has failed, and may lack unflushed writes`);
     }
+    recallLeftDisks(resource, this.record);
     recallVotes(resource, this.record);
     this.stage = { kind: 'recalled' };
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
@@ -130,11 +128,16 @@ export class Resumption {
    * waited for, and only if `on-no-quorum` suspends I/O.
    */
   whenReady(left: number, done: (failure: string | undefined) => void): void {
+    const { resource, stage } = this;
+    // `attachAndConnect` was skipped. The kept votes are not recalled: the resource may have been connected, and have voted, since.
+    if (stage.kind === 'setting-up' && resource !== undefined) {
+      recallLeftDisks(resource, this.record);
+      refreshDerivedState(resource, 'restart');
+    }
     const patience = this.data.hasLostDisk ? Math.max(left, AFTER_HANG) : left;
     const now = this.host.ports.scheduler.now();
     this.stage = {
       kind: 'waiting',
-      setUp: setUpOf(this.stage),
       peersUntil: now + Math.min(patience, PEER_WAIT),
       deadline: now + patience,
       lastDeadline: now + patience + LONGEST_HANG,
@@ -237,8 +240,8 @@ export class Resumption {
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });
   }
-  private end({ setUp, done }: Waiting, failure: string | undefined): void {
-    this.stage = { kind: 'over', setUp };
+  private end({ done }: Waiting, failure: string | undefined): void {
+    this.stage = { kind: 'over' };
     this.timer?.cancel();
     this.unsubscribe();
     this.look();
