@@ -39,6 +39,8 @@ interface Range {
 /** By host; undefined: it could not be read. */
 export type Copies = ReadonlyMap<string, Uint8Array | undefined>;
 
+type ReadCopy = (into: Uint8Array, done: CopyDone) => void;
+
 export interface CopyWatch {
   /** Returns a test, valid for this input, of whether a part has not changed on any disk since the watch began. */
   quietness(): (part: Range) => boolean;
@@ -49,7 +51,7 @@ const inSectors = ({ offset, length }: Range): SectorRange => ({
   sector: offset / 512,
   sectors: length / 512,
 });
-const nameOf = ({ connection }: PeerDevice): string => connection.name || `node ${connection.peerNodeId}`;
+const nameOf = ({ connection }: PeerDevice): string => connection.name;
 
 /** The algorithm of the digests that the peer can send in place of data; empty: none. */
 function digestOf(peer: PeerDevice): string {
@@ -138,10 +140,10 @@ export class VolumeCopies {
   }
   watch(range: Range): CopyWatch {
     const watch = new RangeWatch(this.device, inSectors(range));
-    const quietness =
-      (isQuiet = watch.quietness()) =>
-      (part: Range) =>
-        isQuiet(inSectors(part));
+    const quietness = () => {
+      const isQuiet = watch.quietness();
+      return (part: Range) => isQuiet(inSectors(part));
+    };
     return { quietness, close: () => watch.close() };
   }
   /** Later reads of our disk come from the medium. */
@@ -158,11 +160,7 @@ export class VolumeCopies {
     const copies = new Map<string, Uint8Array | undefined>();
     const borrowed: Uint8Array[] = [];
     let asked = 0;
-    const ask = (
-      host: string,
-      sendsDigest: boolean,
-      read: (into: Uint8Array, done: CopyDone) => void,
-    ): void => {
+    const ask = (host: string, sendsDigest: boolean, read: ReadCopy): void => {
       const into = hash && sendsDigest ? new Uint8Array(hash.size) : pooledMemory(range.length);
       if (into.length === range.length) borrowed.push(into);
       asked++;

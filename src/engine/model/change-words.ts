@@ -24,10 +24,8 @@ const CHANGEABLE = ['role', 'peer', 'conn', 'disk', 'peerDisk'] as const;
 
 /** A change of just these fields. */
 export function changeWord(fields: Partial<StateFields>): ChangeWord {
-  const mask = CHANGEABLE.reduce(
-    (all, field) => (fields[field] === undefined ? all : all | STATE_MASK[field]),
-    0,
-  );
+  const changed = CHANGEABLE.filter((field) => fields[field] !== undefined);
+  const mask = changed.reduce((all, field) => all | STATE_MASK[field], 0);
   return { mask: mask >>> 0, value: packState(fields) };
 }
 

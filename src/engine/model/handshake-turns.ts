@@ -91,11 +91,8 @@ export class HandshakeTurns {
   constructor(private readonly scheduler: Scheduler) {}
 
   turnOf(peerHost: string, onBegin: () => void): HandshakeTurn {
-    let peer = this.peers.get(peerHost);
-    if (peer === undefined) {
-      peer = new PeerTurns(this.scheduler, () => this.peers.delete(peerHost));
-      this.peers.set(peerHost, peer);
-    }
+    const peer = this.peers.get(peerHost) ?? new PeerTurns(this.scheduler, () => this.peers.delete(peerHost));
+    this.peers.set(peerHost, peer);
     return new HandshakeTurn(peer, onBegin);
   }
 }

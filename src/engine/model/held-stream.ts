@@ -1,10 +1,10 @@
-import { type ByteStream, type ErrnoCode, type Path, type StreamReceiver } from '../ports';
+import { type ByteStream, type Path, type StreamReceiver } from '../ports';
 
 /** What may be waiting on a stream before its reader starts: handshake packets only. */
 const MAX_HELD_BYTES = 64 * 1024;
 
-/** Gets the first 8-byte packet, or 'failed' when the stream ended or sent something else before it was complete. */
-export type FirstPacketWaiter = (first: Uint8Array | 'failed') => void;
+/** Gets the first 8-byte packet, or 'failed' if the stream ended before it was complete. */
+type FirstPacketWaiter = (first: Uint8Array | 'failed') => void;
 
 /**
  * A stream of the connect phase: keeps what arrives until the connection's reader takes over, and notices when the
@@ -50,15 +50,14 @@ export class HeldStream implements StreamReceiver {
     if (isFull && this.mayCarryData) this.stream.pauseReading();
     else if (isFull) {
       this.destroy();
-      this.onClosed(0);
-      return;
+      return this.onClosed();
     }
     this.chunks.push(bytes);
     this.held += bytes.length;
     this.deliverFirstPacket();
     this.tellNews();
   }
-  onClosed(_error: ErrnoCode): void {
+  onClosed(): void {
     this.closed = true;
     const waiter = this.firstPacket;
     this.firstPacket = undefined;
@@ -70,8 +69,7 @@ export class HeldStream implements StreamReceiver {
   /** Hands the stream over: `receiver` gets what was held, then everything that follows. */
   handTo(receiver: StreamReceiver): void {
     this.stream.setReceiver(receiver);
-    for (const chunk of this.chunks) receiver.onBytes(chunk);
-    this.chunks.length = 0;
+    for (const chunk of this.release()) receiver.onBytes(chunk);
     if (this.closed) receiver.onClosed(0);
   }
   /** Returns the held bytes; the caller takes the stream over. */
@@ -88,11 +86,10 @@ export class HeldStream implements StreamReceiver {
     if (this.firstPacket === undefined || this.held < 8) return;
     const all = new Uint8Array(this.held);
     let at = 0;
-    for (const chunk of this.chunks) {
+    for (const chunk of this.chunks.splice(0)) {
       all.set(chunk, at);
       at += chunk.length;
     }
-    this.chunks.length = 0;
     if (all.length > 8) this.chunks.push(all.slice(8));
     this.held -= 8;
     const waiter = this.firstPacket;

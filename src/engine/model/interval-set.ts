@@ -113,7 +113,7 @@ export class IntervalSet {
       for (const other of this.list(bucket))
         if (meets(other, sector, sectors, kinds)) (found ??= new Set()).add(other);
     for (const other of this.wide) if (meets(other, sector, sectors, kinds)) (found ??= new Set()).add(other);
-    if (found !== undefined) for (const interval of found) visit(interval);
+    found?.forEach(visit);
   }
 }
 const NONE: readonly Interval[] = [];

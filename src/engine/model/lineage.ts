@@ -27,12 +27,9 @@ export const lineageOf = ({ currentUuid, historyUuids, peers }: Superblock09): L
 });
 
 /** `uuid` is among the history UUIDs or the bitmap UUIDs. */
-export function remembers(
-  { historyUuids, bitmapUuids }: Omit<Lineage, 'currentUuid'>,
-  uuid: bigint,
-): boolean {
+export function remembers(lineage: Omit<Lineage, 'currentUuid'>, uuid: bigint): boolean {
   const isIt = (former: bigint): boolean => former !== 0n && sameUuid(former, uuid);
-  return historyUuids.some(isIt) || bitmapUuids.some(isIt);
+  return lineage.historyUuids.some(isIt) || lineage.bitmapUuids.some(isIt);
 }
 /** Is this the current UUID of these data, a former one, or one that they never had? */
 export function relationTo(lineage: Lineage, uuid: bigint): 'same' | 'former' | 'unknown' {

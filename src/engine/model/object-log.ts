@@ -23,10 +23,7 @@ export const resourceOf = (object: LoggedObject): Resource =>
   'resource' in object ? object.resource : object;
 
 /** The connection and the volume that an object stands for. */
-export function partsOf(object: HelperObject): {
-  readonly connection?: Connection;
-  readonly device?: Device;
-} {
+export function partsOf(object: HelperObject): Partial<Pick<PeerDevice, 'connection' | 'device'>> {
   if (object instanceof PeerDevice) return object;
   return object instanceof Connection ? { connection: object } : { device: object };
 }

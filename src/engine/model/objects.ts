@@ -242,7 +242,7 @@ export class Connection {
   constructor(
     readonly resource: Resource,
     readonly peerNodeId: number,
-    public name: string,
+    readonly name: string,
     public options: NetOptions,
   ) {}
 
@@ -427,9 +427,12 @@ export class PeerDevice {
   get peerNodeId(): number {
     return this.connection.peerNodeId;
   }
-  /** The peer's current UUID, and its number of out-of-sync bits for us; 0 until it has sent its UUIDs. */
+  /** The peer's current UUID, its UUID flags, and its number of out-of-sync bits for us; 0 until it has sent its UUIDs. */
   get peerUuid(): bigint {
     return this.uuids?.currentUuid ?? 0n;
+  }
+  get peerFlags(): bigint {
+    return this.uuids?.flags ?? 0n;
   }
   get peerBits(): number {
     return this.uuids?.dirtyBits ?? 0;

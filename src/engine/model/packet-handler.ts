@@ -1,7 +1,7 @@
 import { type ConnectionRefusal } from '../../control/contract/refusals';
 import { ConnectionState } from '../../control/contract/states';
 import { describeFault, type WireFault } from '../../wire/fault';
-import { type PacketName, type Stream } from '../../wire/packet-table';
+import { type PacketName } from '../../wire/packet-table';
 import { type Packet, type PacketOf } from '../../wire/packets';
 import { type PacketReader } from '../../wire/reader';
 import { type LogLevel } from '../ports';
@@ -29,12 +29,6 @@ export interface HandlerTable {
 const isType = <N extends PacketName>(packet: Packet | WireFault, name: N): packet is PacketOf<N> & Packet =>
   packet.type === name;
 
-/** The packet is not what the table of handlers was asked for, or cannot be decoded. */
-function undecodable(connection: Connection, packet: Packet | WireFault, stream: Stream): PeerFault {
-  const text = packet.type === 'fault' ? describeFault(packet, stream) : `Unexpected packet ${packet.type}`;
-  return peerFault(connection, 'malformed', text);
-}
-
 /** Makes entries of a `HandlerTable`, for handlers that take the decoded packet. One that cannot fail returns nothing. */
 const decodingFor =
   <On>(connectionOf: (on: On) => Connection) =>
@@ -45,8 +39,10 @@ const decodingFor =
     name,
     (on, reader) => {
       const packet = reader.packet();
-      if (!isType(packet, name)) return undecodable(connectionOf(on), packet, reader.stream);
-      return handle(on, packet) ?? 'ok';
+      if (isType(packet, name)) return handle(on, packet) ?? 'ok';
+      const text =
+        packet.type === 'fault' ? describeFault(packet, reader.stream) : `Unexpected packet ${packet.type}`;
+      return peerFault(connectionOf(on), 'malformed', text);
     },
   ];
 export const onConnection = decodingFor((connection: Connection) => connection);

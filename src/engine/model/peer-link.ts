@@ -93,7 +93,7 @@ export class PeerLink {
   /** Bumped whenever the streams are dropped: late callbacks compare it. */
   generation = 0;
   /** All these timers end with the streams. */
-  private readonly timers = new Map<LinkTimer, TimerHandle>();
+  private readonly timers = new Map<LinkTimer, TimerHandle | undefined>();
   private data: ByteStream | undefined;
   private control: ByteStream | undefined;
   private dataBytes = 0;
@@ -247,10 +247,10 @@ export class PeerLink {
   /** Replaces the timer of that name; undefined only cancels it. */
   setTimer(name: LinkTimer, timer: TimerHandle | undefined): void {
     this.timers.get(name)?.cancel();
-    if (timer !== undefined) this.timers.set(name, timer);
+    this.timers.set(name, timer);
   }
   cancelTimers(): void {
-    for (const timer of this.timers.values()) timer.cancel();
+    for (const timer of this.timers.values()) timer?.cancel();
     this.timers.clear();
   }
 

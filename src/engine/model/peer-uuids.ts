@@ -18,7 +18,6 @@ export interface PeerUuids {
   readonly knownNodes: NodeMask;
 }
 
-/** The contents of a P_UUIDS110. */
 export function uuidsOfPacket(packet: Omit<PacketOf<'P_UUIDS110'>, 'type' | 'volume'>): PeerUuids {
   const { bitmap, history } = uuidLists(packet);
   const node = unallocatedNode(packet.flags);

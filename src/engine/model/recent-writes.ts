@@ -62,9 +62,7 @@ export class RecentWrites {
   ): readonly SectorRange[] {
     if (asOf === 0 || (writer ?? this.writer) !== this.writer) return [range];
     const isLater = ({ dagtag }: PartialWrite): boolean => ((shortPosition(dagtag) - asOf) | 0) > 0;
-    return without(
-      range,
-      this.writes.filter((write) => (write.mask & bitOf(node)) === 0 && isLater(write)),
-    );
+    const missed = this.writes.filter((write) => (write.mask & bitOf(node)) === 0 && isLater(write));
+    return without(range, missed);
   }
 }

@@ -127,11 +127,11 @@ abstract class CountedRun {
   }
 }
 
-function uuidSharedWithCrashedPrimary({ uuids, session, device }: PeerDevice): bigint | undefined {
-  const flags =
-    (uuids?.flags ?? 0n) & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.INCONSISTENT | UUID_FLAG.DISCARD_MY_DATA);
-  const isUnchanged = session.writtenBefore === device.io.writtenSectors;
-  return flags === UUID_FLAG.CRASHED_PRIMARY && isUnchanged ? uuids?.currentUuid : undefined;
+function uuidSharedWithCrashedPrimary(peer: PeerDevice): bigint | undefined {
+  const { CRASHED_PRIMARY, INCONSISTENT, DISCARD_MY_DATA } = UUID_FLAG;
+  const flags = peer.peerFlags & (CRASHED_PRIMARY | INCONSISTENT | DISCARD_MY_DATA);
+  const isUnchanged = peer.session.writtenBefore === peer.device.io.writtenSectors;
+  return flags === CRASHED_PRIMARY && isUnchanged ? peer.peerUuid : undefined;
 }
 
 /** The sync source only replies to the target's requests. */
@@ -209,7 +209,7 @@ export class TargetRun extends CountedRun {
   /** The source gets the writes of a Primary that we do not see, so its data may change during the resync (engine.md 5.11). */
   isSourceUnstable = false;
   /** As the source reported when the resync began. */
-  readonly isSourceCrashedPrimary = ((this.peerDevice.uuids?.flags ?? 0n) & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
+  readonly isSourceCrashedPrimary = (this.peerDevice.peerFlags & UUID_FLAG.CRASHED_PRIMARY) !== 0n;
 
   get stopped(): boolean {
     return this.stage.kind === 'stopped';

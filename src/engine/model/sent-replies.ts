@@ -30,7 +30,6 @@ export class SentReplies<Read extends { readonly sector: number; readonly sector
     this.sectors -= sectors;
     return read;
   }
-  /** Removes and returns all replies. */
   takeAll(): Read[] {
     const all = [...this.bySector.values()].flat();
     this.bySector.clear();

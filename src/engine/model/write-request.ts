@@ -107,18 +107,14 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   }
   /** A new request that takes over the data and the waiter, while this one may stay in the transfer log. */
   successor(waiter = this.waiter): WriteRequest {
-    const next = this.copy(waiter);
-    this.data = NO_DATA;
-    return next;
-  }
-  copy(waiter = this.waiter): WriteRequest {
     const { flow, device, operation, sector, sectors, data, fua, mayUnmap } = this;
+    this.dropData();
     return new WriteRequest(flow, device, operation, sector, sectors, waiter, data, fua, mayUnmap);
   }
   /** Runs as a task, and reports the result to the application. */
   run(): void {
     // Releases the data: the request may stay in the transfer log for as long as a slow link takes.
-    if (!this.keeps) this.data = NO_DATA;
+    if (!this.keeps) this.dropData();
     this.waiter.onIoDone(this.error);
   }
 }

@@ -116,7 +116,7 @@ export class SameData {
     this.seen = resource;
     if (this.hasMissedPromotion) this.giveUp('a peer may have been promoted meanwhile');
     for (const peer of resource.connections) {
-      if (peer.now.peerRole === Role.Primary) this.giveUp(`${peer.name || 'a peer'} was promoted meanwhile`);
+      if (peer.now.peerRole === Role.Primary) this.giveUp(`${peer.name} was promoted meanwhile`);
       if (hasDiverged(peer)) this.giveUp('a peer has different data');
     }
     for (const device of resource.devices) {

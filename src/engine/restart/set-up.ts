@@ -79,12 +79,8 @@ export function diskSteps(
     // A disk that was just detached is still listed until it is closed.
     const wasAttached = disk !== undefined && state !== DiskState.Diskless;
     if (wasAttached && device !== undefined && device.backing === undefined) {
-      const request = {
-        command: 'attach',
-        minor,
-        ...disk,
-        recovery: { former: bitmaps.get(minor) },
-      } as const;
+      const recovery = { former: bitmaps.get(minor) };
+      const request = { command: 'attach', minor, ...disk, recovery } as const;
       steps.push({ name: 'attach', run: (answer) => attach(device, request, answer) });
     }
     if (info.suspUser) steps.push(requestStep(host, { command: 'suspend-io', minor }));
