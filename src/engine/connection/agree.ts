@@ -37,7 +37,7 @@ export function agreeOn(connection: Connection, packet: Packet | WireFault): Agr
     const command = packetSpec(packet.type).number.toString(16).padStart(4, '0');
     logLine(connection, 'error', `expected ${wanted} packet, received: ${packet.type} (0x${command})`);
   }
-  return phase === 'features' || phase === 'challenge' ? 'give-up' : 'retry';
+  return phase === 'response' ? 'retry' : 'give-up';
 }
 
 function refuse(

@@ -45,8 +45,8 @@ export class EstablishStreams implements ConnectWaiter {
   private attempt: ConnectAttempt | undefined;
   private timer: TimerHandle | undefined;
   private stage: 'connecting' | 'accepting' | 'checking' | 'stopped' = 'connecting';
-  /** Each is logged once, not at every retry. */
-  private readonly warnings = new Set<'address' | 'stranger'>();
+  /** Subjects that are not logged again at every retry. */
+  private readonly logged = new Set<string>();
 
   constructor(
     private readonly connection: Connection,
@@ -118,10 +118,10 @@ export class EstablishStreams implements ConnectWaiter {
   }
   onConnectFailed(error: ErrnoCode): void {
     this.attempt = undefined;
-    if (error === Errno.EADDRNOTAVAIL && this.isNews('address')) {
+    if (error === Errno.EADDRNOTAVAIL) {
       const seconds = this.connection.options.connectInt;
       const text = `Configured local address not found, retrying every ${seconds} sec, err=-${error}`;
-      logTransport(this.connection, 'warning', text);
+      this.logOnce('address', 'warning', text);
     }
     if (this.held.data === undefined && this.held.control === undefined) this.pathIndex++;
     this.waitForIncoming();
@@ -183,14 +183,12 @@ export class EstablishStreams implements ConnectWaiter {
   }
   /** The peer may have given up this attempt: chance decides which side waits and which connects. */
   private acceptFailed(): void {
-    if (this.isNews('stranger'))
-      logTransport(this.connection, 'warning', 'Error receiving initial packet: -5');
+    this.logOnce('stranger', 'warning', 'Error receiving initial packet: -5');
     if (this.coin()) this.acceptNext();
     else this.leaveAccept();
   }
   private refuseFraming(): void {
-    if (this.isNews('stranger'))
-      logTransport(this.connection, 'error', 'load-balance-paths is not the same on both hosts');
+    this.logOnce('stranger', 'error', 'load-balance-paths is not the same on both hosts');
     noteRefusal(this.connection, { kind: 'setting', option: 'load-balance-paths' });
   }
   private leaveAccept(): void {
@@ -205,10 +203,9 @@ export class EstablishStreams implements ConnectWaiter {
 
   // --- helpers
 
-  private isNews(warning: 'address' | 'stranger'): boolean {
-    const isNews = !this.warnings.has(warning);
-    this.warnings.add(warning);
-    return isNews;
+  private logOnce(subject: 'address' | 'stranger', level: LogLevel, text: string): void {
+    if (!this.logged.has(subject)) logTransport(this.connection, level, text);
+    this.logged.add(subject);
   }
   private coin(): boolean {
     return this.connection.resource.host.ports.random.below(2) === 0;

@@ -4,6 +4,7 @@ import { ConnectionState, DiskState, ReplicationState } from '../../control/cont
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
+import { isKnownDisk } from '../facts/data-trust';
 import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
@@ -57,7 +58,7 @@ const sizeWith = ({ device, sizes }: PeerDevice): number =>
 const claimsMore = (peer: PeerDevice): boolean => sizeWith(peer) > determineSize(peer.device);
 /** A peer that connects or attaches sends its UUIDs after its sizes. */
 const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
-  inHandshake ? !session.uuidsReceived : now.pdsk <= DiskState.Negotiating || now.pdsk === DiskState.DUnknown;
+  inHandshake ? !session.uuidsReceived : !isKnownDisk(now.pdsk);
 
 /** Called when the peer's UUIDs have arrived, `currentUuid` among them. */
 export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint): HandlerResult {
@@ -123,10 +124,8 @@ function adoptUserSize(peerDevice: PeerDevice): void {
 }
 
 /** Returns the text for the log. */
-export function notePeerDiskTooSmall(
-  { connection, device: { vnr, size } }: PeerDevice,
-  available: number,
-): string {
+export function notePeerDiskTooSmall({ connection, device }: PeerDevice, available: number): string {
+  const { vnr, size } = device;
   noteRefusal(connection, { kind: 'peer-disk-too-small', volume: vnr, available, needed: size });
   return `The peer's disk size is too small! (${available} < ${size} sectors)`;
 }
@@ -186,8 +185,7 @@ function syncGrown(peerDevice: PeerDevice): void {
 
 /** The other peers learn the new size before anything is written to the new storage, and get it resynced. */
 function tellOthers(peerDevice: PeerDevice, known: number): void {
-  const { device } = peerDevice;
-  for (const other of device.peerDevices) {
+  for (const other of peerDevice.device.peerDevices) {
     if (other === peerDevice || !hasOurSizes(other)) continue;
     if (exchangesBitmaps(other)) {
       connectAgain(other);

@@ -189,15 +189,10 @@ export function settleNegotiating(peerDevice: PeerDevice, announced: PeerState):
 /** The peer tells that its resync or verify is over (5.6 steps 3 and 4). */
 function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   const { now, device } = peerDevice;
-  const { lastReplState } = peerDevice.session;
+  if (state.conn !== ReplicationState.Established) return false;
+  const wasTarget = isSyncTarget(peerDevice.session.lastReplState) && now.repl > ReplicationState.Established;
   const incomplete = now.pdsk === DiskState.Inconsistent || now.pdsk === DiskState.Consistent;
-  if (
-    isSyncTarget(lastReplState) &&
-    incomplete &&
-    now.repl > ReplicationState.Established &&
-    device.now.disk >= DiskState.Inconsistent &&
-    state.conn === ReplicationState.Established
-  ) {
+  if (wasTarget && incomplete && device.now.disk >= DiskState.Inconsistent) {
     noteReportedReplication(peerDevice, state.conn);
     // Our before-resync helper still runs.
     if (now.repl === ReplicationState.WFBitMapS || now.repl === ReplicationState.StartingSyncS) {
@@ -205,7 +200,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
     } else finishResyncAsSource(peerDevice, state.disk);
     return true;
   }
-  if (now.repl !== ReplicationState.VerifyT || state.conn !== ReplicationState.Established) return false;
+  if (now.repl !== ReplicationState.VerifyT) return false;
   noteReportedReplication(peerDevice, state.conn);
   verifyTargetOf(peerDevice)?.peerFinished();
   // If either disk was not UpToDate, or no longer is, the state has to be processed further. An Outdated kernel module verifies forever.

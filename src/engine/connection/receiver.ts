@@ -260,7 +260,7 @@ export class Receiver {
     if (!link.expectsEnd && connection.now.cstate >= ConnectionState.Connecting)
       this.reportClosed(connection, 'info', text);
     const fail = (): void => this.fail(connection, ConnectionState.BrokenPipe);
-    if (link.phase !== 'running' && link.phase !== 'cleanup') this.retry(connection);
+    if (link.phase !== 'running') this.retry(connection);
     else if (link.disconnect === 'asked') this.limitDataWait(connection, options.pingTimeout * 100, fail);
     else fail();
   }

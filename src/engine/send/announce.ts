@@ -11,6 +11,7 @@ import { isInDoubt } from '../facts/data-trust';
 import {
   authoritativeNodes,
   combinedDependency,
+  hasDisk,
   isStable,
   isSyncTarget,
   weakNodes,
@@ -162,9 +163,8 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
  */
 function uuidKeptBy({ now, known }: PeerDevice, superblock: Superblock09): bigint {
   const { uuid } = known.reportedUuid;
-  const hasDisk = now.repl >= ReplicationState.Established && now.pdsk >= DiskState.Inconsistent;
   const isBehind = now.pdsk < DiskState.UpToDate && relationTo(lineageOf(superblock), uuid) === 'former';
-  return hasDisk && isBehind ? uuid : 0n;
+  return hasDisk(now) && isBehind ? uuid : 0n;
 }
 
 function bitmapUuids(peerDevice: PeerDevice, superblock: Superblock09): Map<number, bigint> {
@@ -176,11 +176,9 @@ function bitmapUuids(peerDevice: PeerDevice, superblock: Superblock09): Map<numb
     if (slot.bitmapUuid !== 0n) return void uuids.set(node, slot.bitmapUuid);
     const peer = device.peerDeviceOf(node);
     const pulling =
-      peer !== undefined &&
-      (isSyncTarget(peer.now.repl) ||
-        (node !== peerDevice.peerNodeId && peer.now.repl === ReplicationState.WFBitMapT)) &&
-      peer.uuids !== undefined &&
-      !sameUuid(peer.uuids.currentUuid, superblock.currentUuid);
+      peer?.uuids !== undefined &&
+      !sameUuid(peer.uuids.currentUuid, superblock.currentUuid) &&
+      (isSyncTarget(peer.now.repl) || (peer !== peerDevice && peer.now.repl === ReplicationState.WFBitMapT));
     const differs = differsByBitsOnly(peerDevice, slot, node);
     if (differs) noteAnnouncedOutOfSync(device, node);
     const isThird = peer !== undefined && peer !== peerDevice;

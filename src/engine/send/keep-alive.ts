@@ -14,9 +14,8 @@ const pingInterval = (connection: Connection): number => connection.options.ping
 const pingPatience = (connection: Connection): number => connection.options.pingTimeout * 100;
 
 export function startKeepAlive(connection: Connection): void {
-  const { link } = connection;
-  link.pingInFlight = undefined;
-  link.answeredPingSentAt = -Infinity;
+  connection.link.pingInFlight = undefined;
+  connection.link.answeredPingSentAt = -Infinity;
   expectPacketWithin(connection, pingInterval(connection));
 }
 
@@ -82,7 +81,6 @@ function arm(connection: Connection): void {
 }
 function onDeadline(connection: Connection): void {
   const { link } = connection;
-  if (link.phase !== 'running') return;
   if (connection.resource.time < link.controlDeadline) return arm(connection);
   if (link.pingWaiters.length === 0) return requestPing(connection, () => undefined);
   logLine(connection, 'error', 'PingAck did not arrive in time.');
@@ -108,7 +106,6 @@ export function watchSending(connection: Connection): void {
   let { koCount } = connection.options;
   let { dataLevel, controlLevel } = link;
   const look = (): void => {
-    if (link.phase !== 'running') return;
     if (isStuck(controlLevel, link.controlLevel)) return void reconnect(connection);
     const isDataStuck = isStuck(dataLevel, link.dataLevel);
     ({ dataLevel, controlLevel } = link);

@@ -1,8 +1,8 @@
 /** Calls of the user-mode helper (engine.md 13.1). */
 import { connectionStateName, DiskState } from '../../control/contract/states';
-import { type HelperObject, logLine, partsOf, resourceOf } from '../model/object-log';
-import { type Connection, type Resource } from '../model/objects';
-import { bitOf } from '../node-mask';
+import { type HelperObject, hex, logLine, partsOf, resourceOf } from '../model/object-log';
+import { type Connection, type Device, ownNode, type Resource } from '../model/objects';
+import { NO_NODES, type NodeMask, nodesOf } from '../node-mask';
 
 export function runHelper(
   command: string,
@@ -35,7 +35,7 @@ function environment(command: string, on: HelperObject, resource: Resource): Rec
     if (device.backing) env['DRBD_BACKING_DEV'] = device.backing.dataDisk.path;
   }
   if (connection !== undefined) addConnection(env, connection);
-  if (connection !== undefined && device === undefined) {
+  if (device === undefined) {
     for (const volume of resource.devices) {
       env[`DRBD_MINOR_${volume.vnr}`] = String(volume.minor);
       if (volume.backing) env[`DRBD_BACKING_DEV_${volume.vnr}`] = volume.backing.dataDisk.path;
@@ -57,14 +57,12 @@ function addConnection(env: Record<string, string>, connection: Connection): voi
   env['DRBD_CSTATE'] = connectionStateName(connection.now.cstate);
 }
 
+/** The nodes that are UpToDate in every volume that has a disk here and is UpToDate anywhere. Only a Primary names its peers. */
 function upToDateNodes(resource: Resource): string {
-  let common = 0xffffffff;
-  for (const device of resource.devices) {
-    if (device.backing === undefined) continue;
-    let mask = device.now.disk === DiskState.UpToDate ? bitOf(resource.nodeId) : 0;
-    for (const peer of device.peerDevices)
-      if (resource.isPrimary && peer.now.pdsk === DiskState.UpToDate) mask |= bitOf(peer.peerNodeId);
-    if (mask !== 0) common &= mask;
-  }
-  return `0x${(common >>> 0).toString(16).toUpperCase().padStart(8, '0')}`;
+  const upToDateIn = ({ now, peerDevices }: Device): NodeMask =>
+    (now.disk === DiskState.UpToDate ? ownNode(resource) : NO_NODES) |
+    nodesOf(peerDevices.filter((peer) => resource.isPrimary && peer.now.pdsk === DiskState.UpToDate));
+  const masks = resource.devices.filter(({ backing }) => backing !== undefined).map(upToDateIn);
+  const common = masks.filter((mask) => mask !== NO_NODES).reduce((all, mask) => all & mask, 0xffff_ffffn);
+  return `0x${hex(common).padStart(8, '0')}`;
 }

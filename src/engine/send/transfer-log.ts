@@ -31,8 +31,8 @@ export function appendToLog(resource: Resource, request: WriteRequest): void {
 }
 /** Our position in the write stream continues from where it was when this disk was last used. */
 export function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
-  const newest = peers.reduce((most, { bitmapDagtag }) => (bitmapDagtag > most ? bitmapDagtag : most), 0n);
-  if (newest > resource.dagtag) skipTo(resource, Number(newest));
+  const newest = Math.max(...peers.map(({ bitmapDagtag }) => Number(bitmapDagtag)));
+  if (newest > resource.dagtag) skipTo(resource, newest);
 }
 
 /**
