@@ -23,6 +23,7 @@ export const refuseWith = ({ code, info }: { code: number; info?: string | undef
 
 type ForResource = { readonly resource: string };
 type ForPeer = ForResource & { readonly peerNodeId: number };
+type ForVolume = ForPeer & { readonly volume: number };
 
 export const findResource = (host: HostState, { resource }: ForResource): Resource | ControlReply =>
   host.resources.get(resource) ?? refuse(ErrorCode.ResourceNotKnown, 'unknown resource');
@@ -38,20 +39,12 @@ export function peerNodeIdRefusal({ nodeId }: Resource, peerNodeId: number): Con
 export function findPeer(host: HostState, request: ForPeer): Connection | ControlReply {
   const resource = findResource(host, request);
   if ('code' in resource) return resource;
-  const { peerNodeId } = request;
-  return (
-    resource.connectionTo(peerNodeId) ??
-    peerNodeIdRefusal(resource, peerNodeId) ??
-    invalid('unknown connection')
-  );
+  const connection = resource.connectionTo(request.peerNodeId);
+  return connection ?? peerNodeIdRefusal(resource, request.peerNodeId) ?? invalid('unknown connection');
 }
 
-export function findPeerDevice(
-  host: HostState,
-  request: ForPeer & { volume: number },
-): PeerDevice | ControlReply {
+export function findPeerDevice(host: HostState, request: ForVolume): PeerDevice | ControlReply {
   const connection = findPeer(host, request);
-  return 'code' in connection
-    ? connection
-    : (connection.peerDevice(request.volume) ?? invalid('unknown volume'));
+  if ('code' in connection) return connection;
+  return connection.peerDevice(request.volume) ?? invalid('unknown volume');
 }

@@ -41,9 +41,8 @@ import { isAttaching } from './stored-result';
 import { tellUnusedDisk } from './unused-disk';
 
 export function attach(device: Device, request: AttachOrder, tell: Answer): void {
-  if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching) {
+  if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching)
     return tell(refuse(ErrorCode.DiskConfigured));
-  }
   forgetRefusal(device);
   const answer: Answer = (reply) => {
     const { code, infoTexts } = reply;
@@ -220,12 +219,10 @@ function doubtAbsentPeers({ vote }: Device, superblock: Superblock09): void {
  * activity log, are resynced from that peer: the UUIDs alone would start no resync, and the bits would stay.
  */
 function doubtUnsyncedBlocks(device: Device, backing: BackingDevice): void {
-  const { superblock } = backing;
+  const { currentUuid } = backing.superblock;
   const isHeld = device.peerDevices.some(
     (peer) =>
-      peer.now.pdsk === DiskState.UpToDate &&
-      reportsUuid(peer, superblock.currentUuid) &&
-      outOfSyncBits(peer) > 0,
+      peer.now.pdsk === DiskState.UpToDate && reportsUuid(peer, currentUuid) && outOfSyncBits(peer) > 0,
   );
   // A crashed Primary may be the only node that has the last writes to these blocks.
   backing.blocksInDoubt = isHeld && !device.crashedPrimary;

@@ -113,9 +113,8 @@ function tryDisconnect(
   };
   changeClusterWide(resource, change, (code, infoTexts) => {
     const lost = code === StateCode.RefusedByPeer || code === StateCode.NeedConnection;
-    if (lost && connection.now.cstate < ConnectionState.Connected && round < MAX_ROUNDS) {
+    if (lost && connection.now.cstate < ConnectionState.Connected && round < MAX_ROUNDS)
       return tryDisconnect(connection, options, round + 1, done);
-    }
     const cannotOutdate = code === StateCode.IsDiskless || code === StateCode.LowerThanOutdated;
     const result = cannotOutdate ? setDisconnecting(connection, options.tag) : code;
     finish(connection, options, result, infoTexts, done);

@@ -50,9 +50,8 @@ export function newMinor(resource: Resource, request: NewMinor, answer: Answer):
 }
 
 export function deleteMinor(device: Device, _request: DeleteMinor, answer: Answer): void {
-  if (device.now.disk !== DiskState.Diskless || device.attaching || device.openCount > 0) {
+  if (device.now.disk !== DiskState.Diskless || device.attaching || device.openCount > 0)
     return answer(refuse(ErrorCode.MinorConfigured));
-  }
   changeState(device.resource, { tag: 'del-minor', hard: true }, () => {
     for (const peerDevice of device.peerDevices) peerDevice.next.repl = ReplicationState.Off;
   });

@@ -32,9 +32,8 @@ export function newCurrentUuidRequest(device: Device, request: NewCurrentUuid, a
   if (device.peerDevices.some((peer) => !fresh.includes(peer) && peer.now.repl !== ReplicationState.Off))
     return answer(refuse(ErrorCode.Connected));
   const diskful = fresh.filter((peer) => peer.now.pdsk >= DiskState.Inconsistent);
-  for (const peer of diskful) {
+  for (const peer of diskful)
     logLine(peer, 'info', clearBitmap ? 'Preparing to skip initial sync' : 'Preparing to force initial sync');
-  }
   superblock.peers.forEach((slot, node) => {
     forgetBasis(device, node);
     if (node !== device.resource.nodeId && slot.bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
@@ -52,10 +51,13 @@ function afterRotation(
   answer: Answer,
 ): void {
   const { resource } = device;
-  if (request.forceResync) {
-    changeState(resource, { tag: 'new-c-uuid', verbose: true, hard: true }, () => {
+  const raise = (peers: readonly PeerDevice[]): void =>
+    void changeState(resource, { tag: 'new-c-uuid', verbose: true, hard: true }, () => {
       raiseDisk(device, 'operator');
+      for (const peer of peers) peer.next.pdsk = DiskState.UpToDate;
     });
+  if (request.forceResync) {
+    raise([]);
     for (const peer of fresh) {
       if (diskful.includes(peer)) {
         logLine(peer, 'info', 'Forcing resync');
@@ -74,12 +76,7 @@ function afterRotation(
       sendUuids(peer, UUID_FLAG.SKIP_INITIAL_SYNC);
       if (peer.uuids) peer.uuids.currentUuid = currentUuidOf(device);
     }
-    if (fresh.length > 0) {
-      changeState(resource, { tag: 'new-c-uuid', verbose: true, hard: true }, () => {
-        raiseDisk(device, 'operator');
-        for (const peer of diskful) peer.next.pdsk = DiskState.UpToDate;
-      });
-    }
+    if (fresh.length > 0) raise(diskful);
   }
   // The command does not wait for the cleared bitmap, which takes long on a large disk: losing it only costs a resync.
   syncMetadata(device, (error) => afterDeferred(resource, () => answer(storedReply(error))));

@@ -12,7 +12,6 @@ import {
 } from '../../control/contract/requests';
 import { type SocketAddress } from '../../control/contract/snapshot';
 import { ConnectionState, Role } from '../../control/contract/states';
-import { type NetOptions as GivenNetOptions } from '../../options/option-values';
 import { sendProtocol, tuneStreams } from '../connection/agree';
 import { tlsFiles } from '../connection/encrypt-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
@@ -55,7 +54,6 @@ function checkEncryption(host: HostState, options: NetOptions): ControlReply | u
 }
 
 export function newPeer(resource: Resource, request: NewPeer, answer: Answer): void {
-  const { host } = resource;
   const { peerNodeId } = request;
   const wrongId = peerNodeIdRefusal(resource, peerNodeId);
   if (wrongId !== undefined) return answer(wrongId);
@@ -70,7 +68,7 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
   if (resource.connections.some((other) => other.name === name))
     return answer(refuse(ErrorCode.AlreadyExists, 'name already exists'));
   const options = netOptions(request.options);
-  const wrong = checkNetOptions(host, options);
+  const wrong = checkNetOptions(resource.host, options);
   if (wrong !== undefined) return answer(wrong);
   createConnection(resource, peerNodeId, name, options);
   answer(OK);
@@ -78,11 +76,8 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
 
 export function changeNetOptions(connection: Connection, request: ChangeNetOptions, answer: Answer): void {
   const { host } = connection.resource;
-  const given: GivenNetOptions = {
-    ...request.options,
-    transport: connection.options.transport,
-    'load-balance-paths': connection.options.loadBalancePaths,
-  };
+  const { transport, loadBalancePaths } = connection.options;
+  const given = { ...request.options, transport, 'load-balance-paths': loadBalancePaths };
   const options = netOptions(given, keptOptions(request, connection.options));
   const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
   if (wrong !== undefined) return answer(wrong);

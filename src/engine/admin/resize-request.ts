@@ -13,10 +13,10 @@ import { determineSize, misses, sizeText } from '../facts/device-size';
 import { EMPTY_CHANGE } from '../model/change-words';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { logLine } from '../model/object-log';
-import { type Device, directlyConnected, type PeerDevice } from '../model/objects';
+import { type Device, directlyConnected, ownNode, type PeerDevice } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { type ClusterChange } from '../model/twopc-state';
-import { ALL_NODES, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
+import { ALL_NODES, NO_NODES, type NodeMask } from '../node-mask';
 import { reconcile } from '../reconcile/reconcile';
 import {
   applyAgreedSize,
@@ -161,13 +161,8 @@ function resizeAlone(device: Device, userSize: number, ddsFlags: number): boolea
   }
   if (assumeSpace && size > device.size)
     logLine(device, 'warning', 'Resize forced while not fully connected!');
-  applyAgreedSize(device, {
-    size,
-    userSize,
-    ddsFlags,
-    diskfulPrimaries: isDiskfulPrimary(device) ? nodeBit(resource.nodeId) : NO_NODES,
-    committedBy: NO_NODES,
-    committedTo: NO_NODES,
-  });
+  const diskfulPrimaries = isDiskfulPrimary(device) ? ownNode(resource) : NO_NODES;
+  const plan = { size, userSize, ddsFlags, diskfulPrimaries };
+  applyAgreedSize(device, { ...plan, committedBy: NO_NODES, committedTo: NO_NODES });
   return true;
 }

@@ -1,6 +1,5 @@
 /** What `drbdadm why` needs beyond the status: the refusals that still apply, and the slots of the meta-data. */
 import {
-  type ConnectAttemptFacts,
   type ConnectionRefusal,
   type DeviceRefusal,
   type OtherSectorSize,
@@ -10,12 +9,15 @@ import {
 import { fromHex64, toHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { awaitedSince } from '../data/writes/request-timer';
+import { peerSlotsOf } from '../facts/data-trust';
 import { isOpenReadOnly } from '../facts/derived';
 import { logicalBlockSize } from '../facts/device-limits';
 import { KNOWN_NODE } from '../facts/quorum-view';
 import { differingBlocks } from '../facts/verify-choice';
 import { sameUuid } from '../model/lineage';
 import { type Connection, type Device, type Resource } from '../model/objects';
+import { type SectorRange } from '../model/sector-range';
+import { nodesIn, nodesWhere } from '../node-mask';
 import { dueResyncs } from '../reconcile/due-resyncs';
 
 function hasDataOf(device: Device | undefined, uuid: bigint): boolean {
@@ -56,47 +58,36 @@ function otherSectorSizes(device: Device): readonly OtherSectorSize[] {
     .map(({ peerNodeId, sizes }) => ({ peerNodeId, own, theirs: sizes.blockSize }));
 }
 
+const inBytes = ({ sector, sectors }: SectorRange) => ({ offset: sector * 512, length: sectors * 512 });
+
 function volumeFacts(device: Device): VolumeFacts {
   const { resource, refusal } = device;
-  const slots = device.backing?.superblock.peers ?? [];
-  const isUnconfigured = (node: number): boolean =>
-    node !== resource.nodeId && resource.connectionTo(node) === undefined;
+  const slots = peerSlotsOf(device);
+  const known = nodesIn(nodesWhere(slots, ({ flags }) => (flags & KNOWN_NODE) !== 0));
   const differingNodes = device.peerDevices.filter(differingBlocks).map(({ peerNodeId }) => peerNodeId);
-  const badBlocks = (device.backing?.bad.ranges() ?? []).map(({ sector, sectors }) => ({
-    offset: sector * 512,
-    length: sectors * 512,
-  }));
+  const badBlocks = (device.backing?.bad.ranges() ?? []).map(inBytes);
   const { badRead } = device.io;
   const sectorSizes = device.backing === undefined ? [] : otherSectorSizes(device);
   return {
     volume: device.vnr,
     ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
     bitmapUuids: [...new Set(slots.map(({ bitmapUuid }) => bitmapUuid))].filter(Boolean).map(toHex64),
-    unconfiguredNodes: slots.flatMap(({ flags }, node) =>
-      (flags & KNOWN_NODE) !== 0 && isUnconfigured(node) ? [node] : [],
-    ),
+    unconfiguredNodes: known.filter((node) => node !== resource.nodeId && !resource.connectionTo(node)),
     isResyncDue: dueResyncs(device).some(
       ({ kind }) => kind === 'bits-as-source' || kind === 'bits-as-target',
     ),
     ...(differingNodes.length > 0 && { differingNodes }),
     ...(badBlocks.length > 0 && { badBlocks }),
-    ...(badRead && { badRead: { offset: badRead.sector * 512, length: badRead.sectors * 512 } }),
+    ...(badRead && { badRead: inBytes(badRead) }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
     diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
   };
 }
 
-function attemptOf({ peerNodeId, now, dryRun, discardMyData }: Connection): readonly ConnectAttemptFacts[] {
-  const isOver = now.cstate === ConnectionState.StandAlone || now.cstate === ConnectionState.Connected;
-  return isOver || !(dryRun || discardMyData) ? [] : [{ peerNodeId, tentative: dryRun, discardMyData }];
-}
+const isAttempting = ({ now }: Connection): boolean =>
+  now.cstate !== ConnectionState.StandAlone && now.cstate !== ConnectionState.Connected;
 
-function peerWaitOf(connection: Connection): NonNullable<ResourceFacts['peerWaits']> {
-  const { peerNodeId, now, resource } = connection;
-  if (now.cstate !== ConnectionState.Connected) return [];
-  const milliseconds = Math.floor(resource.time - awaitedSince(connection));
-  return milliseconds > 0 ? [{ peerNodeId, milliseconds }] : [];
-}
+const waitFor = (peer: Connection): number => Math.floor(peer.resource.time - awaitedSince(peer));
 
 export const resourceFacts = (resource: Resource): ResourceFacts => ({
   name: resource.name,
@@ -105,6 +96,11 @@ export const resourceFacts = (resource: Resource): ResourceFacts => ({
   connections: resource.connections.flatMap(({ peerNodeId, refusal }) =>
     refusal !== undefined && stillHolds(resource, refusal) ? [{ peerNodeId, refusal }] : [],
   ),
-  attempts: resource.connections.flatMap(attemptOf),
-  peerWaits: resource.connections.flatMap(peerWaitOf),
+  attempts: resource.connections
+    .filter((peer) => isAttempting(peer) && (peer.dryRun || peer.discardMyData))
+    .map(({ peerNodeId, dryRun, discardMyData }) => ({ peerNodeId, tentative: dryRun, discardMyData })),
+  peerWaits: resource.connections
+    .filter(({ now }) => now.cstate === ConnectionState.Connected)
+    .map((peer) => ({ peerNodeId: peer.peerNodeId, milliseconds: waitFor(peer) }))
+    .filter(({ milliseconds }) => milliseconds > 0),
 });

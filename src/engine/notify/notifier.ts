@@ -11,7 +11,6 @@ import {
   type Connection,
   type Device,
   type DeviceState,
-  type LinkState,
   type PeerDevice,
   type PeerDeviceState,
   type Resource,
@@ -73,10 +72,8 @@ export class Notifier implements Notices {
   }
 
   connectionCreated(connection: Connection): void {
-    this.emit(() => [
-      connectionEvent(connection, 'create'),
-      ...connection.peerDevices.map(peerDeviceCreated),
-    ]);
+    const { peerDevices } = connection;
+    this.emit(() => [connectionEvent(connection, 'create'), ...peerDevices.map(peerDeviceCreated)]);
   }
   connectionDestroyed(connection: Connection): void {
     const peers = connection.peerDevices.map(peerDeviceGone);
@@ -119,10 +116,8 @@ export class Notifier implements Notices {
 }
 
 /** Peer devices of a device in the order of the connections. */
-const byConnection = (device: Device): PeerDevice[] =>
-  device.resource.connections
-    .map((connection) => connection.peerDevice(device.vnr))
-    .filter((peer) => peer !== undefined);
+const byConnection = ({ resource, vnr }: Device): PeerDevice[] =>
+  resource.connections.map((connection) => connection.peerDevice(vnr)).filter((peer) => peer !== undefined);
 
 const resourceEvent = (resource: Resource, action: Action, info: ResourceInfo): Draft => ({
   kind: 'resource',
@@ -140,11 +135,11 @@ const deviceEvent = (device: Device, action: Action, state?: DeviceState): Draft
   info: deviceInfo(device, state),
   statistics: deviceStatistics(device),
 });
-const connectionEvent = (connection: Connection, action: Action, state?: LinkState): Draft => ({
+const connectionEvent = (connection: Connection, action: Action, state = connection.now): Draft => ({
   kind: 'connection',
   ...link(connection),
   action,
-  info: connectionInfo(connection, state),
+  info: connectionInfo(state),
   statistics: connectionStatistics(connection),
 });
 const peerDeviceEvent = (

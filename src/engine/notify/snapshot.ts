@@ -63,12 +63,9 @@ export const resourceStatistics = (resource: Resource): ResourceStatistics => ({
   writeOrdering: orderings[resource.io.writeOrdering],
 });
 
-export const connectionInfo = (
-  connection: Connection,
-  state: Readonly<LinkState> = connection.now,
-): ConnectionInfo => ({
-  connection: state.cstate,
-  role: state.peerRole,
+export const connectionInfo = ({ cstate, peerRole }: LinkState): ConnectionInfo => ({
+  connection: cstate,
+  role: peerRole,
 });
 export const connectionStatistics = ({ options, io, resyncInFlight }: Connection): ConnectionStatistics => ({
   congested: false,
@@ -149,7 +146,7 @@ export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatisti
   // The tools compute the progress of a resync from this number, so it is then only what the resync has left to copy.
   const blocks = outOfSyncBits(peerDevice) + (isSync(peerDevice.now.repl) ? 0 : differingBlocks(peerDevice));
   const outOfSync = Math.min(blocks, device.backing?.bitmap.bits ?? 0);
-  const isNew = device.backing?.superblock.currentUuid === UUID_JUST_CREATED;
+  const isNew = currentUuidOf(device) === UUID_JUST_CREATED;
   return {
     received: io.receivedSectors,
     sent: io.sentSectors,
@@ -158,7 +155,7 @@ export function peerDeviceStatistics(peerDevice: PeerDevice): PeerDeviceStatisti
     outOfSync: outOfSync * SECTORS_PER_BIT,
     bitmapUuid: toHex64(slot.bitmapUuid),
     flags: slot.flags >>> 0,
-    uuidFlags: Number((uuids?.flags ?? 0n) & 0xffffffffn),
+    uuidFlags: Number(peerDevice.peerFlags & 0xffffffffn),
     ...(isNew && uuids && { peerUuids: [uuids.currentUuid, uuids.historyUuids[0] ?? 0n].map(toHex64) }),
     ...NO_PROGRESS,
     ...resyncProgress(peerDevice),
@@ -194,7 +191,7 @@ const connectionSnapshot = (connection: Connection): ConnectionSnapshot => ({
   peerNodeId: connection.peerNodeId,
   name: connection.name,
   options: shownNetOptions(connection),
-  info: connectionInfo(connection),
+  info: connectionInfo(connection.now),
   statistics: connectionStatistics(connection),
   paths: connection.paths.map(({ local, remote, established }) => ({ local, remote, established })),
   peerDevices: connection.peerDevices.map((peerDevice) => ({
