@@ -95,7 +95,9 @@ export class Resumption {
     bitmaps: ReadonlyMap<number, FormerBitmap>,
     done: (refusals: readonly string[]) => void,
   ): void {
-    const { host, record } = this;
+    const { host, record, resource } = this;
+    // Before the attach: a deleted disk may be newer than ours.
+    if (resource !== undefined) recallLeftDisks(resource, record);
     runSteps(host, diskSteps(host, record.snapshot, bitmaps), (refusals) =>
       this.recall(() =>
         runSteps(host, connectSteps(host, record.snapshot), (more) => done([...refusals, ...more])),
@@ -112,7 +114,6 @@ export class Resumption {
       if (this.after === 'crash' && this.wasPrimary)
         data.giveUp(`the disk of minor ${device.minor} has failed, and may lack unflushed writes`);
     }
-    recallLeftDisks(resource, this.record);
     recallVotes(resource, this.record);
     this.stage = { kind: 'recalled' };
     if (!this.wasPrimary && data.areDisksAttached) recallPrimaryPeers(resource, this.record);
