@@ -162,6 +162,7 @@ export function attachBacking(device: Device, disk: DiskState, currentUuid = 4n)
     };
   const backing = {
     superblock,
+    attachedUuid: currentUuid,
     bases: [],
     bitmap: new DeviceBitmap(65536, 3, 4096),
     differing: new DifferingBlocks(superblock, 0),
