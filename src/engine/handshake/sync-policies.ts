@@ -77,10 +77,13 @@ function whileUnstable(view: View, found: Strategy): Strategy {
   return NO_SYNC;
 }
 
+/** `connect --tentative` has its answer, and does not wait. */
 function awaitQuorum(peerDevice: PeerDevice): Strategy {
-  logLine(peerDevice, 'warning', 'The data have diverged, connecting again until quorum decides.');
+  const { dryRun } = peerDevice.connection;
+  const next = dryRun ? 'dry-run connect ends' : 'connecting again until quorum decides';
+  logLine(peerDevice, 'warning', `The data have diverged, ${next}.`);
   noteDivergence(peerDevice, 'split-brain');
-  return { kind: 'retry-connect' };
+  return { kind: dryRun ? 'disconnect' : 'retry-connect' };
 }
 
 function asDisksDemand(view: View, decision: Decision): Strategy {
