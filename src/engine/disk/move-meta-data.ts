@@ -13,7 +13,7 @@ import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from './backing-device';
 import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore } from './meta-data-writer';
-import { distrustful } from './superblock-writer';
+import { distrustful, summaryOf } from './superblock-writer';
 
 type Step = (next: Done) => void;
 
@@ -46,12 +46,13 @@ export class MetaDataMove {
   }
   private steps(): Step[] {
     const contents = [this.writeBitmap, this.writeLog, this.flush];
-    if (!this.overlap) return [...contents, this.adopt, this.writeSuperblock, this.wipeOld];
+    const writeSuperblock = this.superblockAsItIs();
+    if (!this.overlap) return [...contents, this.adopt, writeSuperblock, this.wipeOld];
     const inPlace = this.from.superblockByte === this.to.superblockByte;
     const announce = inPlace
       ? [this.writeCautious, this.adopt, this.writeCautious]
       : [this.placeCautious, this.adopt];
-    return [...announce, ...contents, this.writeSuperblock, this.wipeOld];
+    return [...announce, ...contents, writeSuperblock, this.wipeOld];
   }
   private follow([first, ...rest]: readonly Step[]): void {
     if (first === undefined) this.end(0);
@@ -103,17 +104,20 @@ export class MetaDataMove {
     const image = this.backing.superblockWriter.imageWithPrimaryFlag();
     this.writeBlock(encodeSuperblock09(distrustful(image)), next);
   };
-  private readonly writeSuperblock: Step = (next) => {
+  /** Taken before the bitmap is written: what changes meanwhile may rely on bits that this write lacks. */
+  private superblockAsItIs(): Step {
     const { superblockWriter } = this.backing;
-    const image = superblockWriter.imageWithPrimaryFlag();
-    const bytes = encodeSuperblock09(image);
-    const finish = unlessFailed(next, () => {
-      superblockWriter.wrote(image);
-      next(0);
-    });
-    if (this.overlap) this.writeBlock(bytes, finish);
-    else this.writeMagicLast(bytes, finish);
-  };
+    const image = { ...superblockWriter.imageWithPrimaryFlag(), ...this.offsets };
+    const [bytes, summary] = [encodeSuperblock09(image), summaryOf(image)];
+    return (next) => {
+      const finish = unlessFailed(next, () => {
+        superblockWriter.durable = summary;
+        next(0);
+      });
+      if (this.overlap) this.writeBlock(bytes, finish);
+      else this.writeMagicLast(bytes, finish);
+    };
+  }
   /** The sector with the magic is written last, so a torn superblock is not recognised as one. */
   private writeMagicLast(bytes: Uint8Array, next: Done): void {
     const headless = bytes.slice().fill(0, 0, SECTOR);

@@ -98,10 +98,6 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const superblock = withBases(this.target.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | primaryFlag }) };
   }
-  /** Records that a move, which holds this writer, has brought the image to stable storage. */
-  wrote(image: Superblock09): void {
-    this.durable = summaryOf(image);
-  }
 
   protected work(): void {
     const waiters = this.waiters.splice(0);
@@ -154,7 +150,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   }
 }
 
-const summaryOf = (superblock: Superblock09) => ({
+export const summaryOf = (superblock: Superblock09) => ({
   flags: superblock.flags,
   currentUuid: superblock.currentUuid,
   effectiveSize: superblock.effectiveSize,

@@ -1,3 +1,4 @@
+import { followDisks } from '../../../../src/engine/disk/follow-disks';
 import { DeviceFlag, MAGIC_08 } from '../../../../src/metadata/superblock-flags';
 import { decodeSuperblock09, type Superblock09 } from '../../../../src/metadata/superblock-09';
 import { FakeClock, FakeDisk } from '../fake-machine';
@@ -132,4 +133,26 @@ test('a UUID that changes while the bitmap is being written is not stored before
   }
   expect([...stored]).toContain('UUID 20, bits 3');
   expect([...stored]).not.toContain('UUID 20, bits 1');
+});
+
+test('a UUID that changes while the meta-data move is not stored before its own bits', () => {
+  const { clock, disk } = machine();
+  const backing = attach(clock, disk);
+  const { superblock, superblockWriter, bitmap, layout } = backing;
+  followDisks(backing, 0, { alStripes: 1, alStripeSize4k: 16 }, () => undefined);
+  const stored = new Set<number | undefined>();
+  while (clock.step()) {
+    const hasWrittenBitmap = disk.trace.some(({ offset }) => offset === backing.layout.bitmapByte);
+    if (hasWrittenBitmap && superblock.currentUuid !== 0x20n) {
+      bitmap.setRange(0, 0, 8);
+      superblock.currentUuid = 0x20n;
+      superblockWriter.followBitmap();
+      superblockWriter.markDirty();
+      superblockWriter.sync();
+    }
+    const { currentUuid, flags } = decodeSuperblock09(disk.stable.subarray(layout.superblockByte));
+    const demandsFullSync = (flags & DeviceFlag.AL_DISABLED) !== 0;
+    if (currentUuid === 0x20n && !demandsFullSync) stored.add(disk.stable[backing.layout.bitmapByte]);
+  }
+  expect([...stored]).toEqual([1]);
 });
