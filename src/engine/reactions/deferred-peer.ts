@@ -57,8 +57,18 @@ export function deferPeerDevices(change: StateChange): void {
     }
     if (skipped !== undefined) others.push(...node.peers.filter((peer) => peer !== skipped));
   }
-  for (const node of change.devices)
+  for (const node of change.devices) {
+    // To all peers at first: the steps for one of them may send our state to the others, who judge it by our UUIDs.
+    for (const peer of node.peers) if (sendsUuidsFirst(change, node, peer)) tellUuids(peer, 0n);
     for (const peer of node.peers) deferPeerDevice(change, node, peer, others.includes(peer));
+  }
+}
+
+const isConnected = ({ peerDevice }: PeerDeviceChange): boolean =>
+  peerDevice.connection.now.cstate === ConnectionState.Connected;
+
+function tellUuids(peer: PeerDeviceChange, flags: bigint): void {
+  if (isConnected(peer)) sendUuids(peer.peerDevice, flags);
 }
 
 const skipsInitialSync = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
@@ -89,11 +99,6 @@ function deferPeerDevice(
   needsState: boolean,
 ): void {
   const { peerDevice } = peer;
-  const connected = (): boolean => peerDevice.connection.now.cstate === ConnectionState.Connected;
-  const tellUuids = (flags: bigint): void => {
-    if (connected()) sendUuids(peerDevice, flags);
-  };
-  if (sendsUuidsFirst(change, node, peer)) tellUuids(0n);
   if (becomes((side) => primaryLacksData(change, side))) runHelper('pri-on-incon-degr', peerDevice);
   if (goesTo(peer, 'repl', WFBitMapS) && peerDevice.now.repl === WFBitMapS) {
     setUnflushedOutOfSync(peerDevice);
@@ -103,7 +108,7 @@ function deferPeerDevice(
       () => stands() && peerDevice.now.repl === WFBitMapS && sendBitmap(peerDevice),
     );
   }
-  if (hasAttached(node) && connected()) {
+  if (hasAttached(node) && isConnected(peer)) {
     sendSizes(peerDevice, 0);
     sendUuids(peerDevice, 0n);
     sendState(peerDevice);
@@ -114,13 +119,13 @@ function deferPeerDevice(
   followPauses(node, peer);
   tellEndOfSync(node, peer);
   const hasUuidsToTell = node.device.backing !== undefined && peer.new.repl >= Established;
-  if (ceases((side) => isStable(change, node, side)) && hasUuidsToTell) tellUuids(0n);
-  if (tellsState && connected()) sendState(peerDevice);
-  if (offersResync(change, node, peer)) tellUuids(UUID_FLAG.GOT_STABLE);
+  if (ceases((side) => isStable(change, node, side)) && hasUuidsToTell) tellUuids(peer, 0n);
+  if (tellsState && isConnected(peer)) sendState(peerDevice);
+  if (offersResync(change, node, peer)) tellUuids(peer, UUID_FLAG.GOT_STABLE);
   rotateAfterDiskLoss(change, node, peer);
   startRunning(peer);
   if (becomes((side) => isInSync(node, peer, side))) announceNeighbour(peerDevice);
-  if (isDemotedOutdated(node, peer)) tellUuids(UUID_FLAG.GOT_STABLE);
+  if (isDemotedOutdated(node, peer)) tellUuids(peer, UUID_FLAG.GOT_STABLE);
 }
 
 /** A demoted peer with an Outdated disk is offered a resync, which it could not accept while it was Primary. */
@@ -192,8 +197,7 @@ function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
 }
 
 export function sendStateToAll({ peers }: DeviceChange): void {
-  for (const { peerDevice } of peers)
-    if (peerDevice.connection.now.cstate === ConnectionState.Connected) sendState(peerDevice);
+  for (const peer of peers.filter(isConnected)) sendState(peer.peerDevice);
 }
 
 /** Step 4m. */

@@ -278,3 +278,16 @@ describe('in a handshake', () => {
     expect(syncHandshake(b, Inconsistent, Role.Secondary)).toBe(result);
   });
 });
+
+test('at the end of a resync a third node gets our new UUIDs before our state', () => {
+  const { world, resource, device, b, c } = host(Inconsistent, SECOND);
+  sees(b, SyncTarget, UpToDate, SECOND);
+  sees(c, Established, Inconsistent, FIRST);
+  changeState(resource, { hard: true }, () => {
+    b.next.repl = Established;
+    device.next.disk = UpToDate;
+  });
+  world.settle();
+  const toThird = world.calls.filter((call) => /^P_\w+\(r0 c\)/.test(call));
+  expect(toThird.slice(0, 2)).toEqual(['P_UUIDS110(r0 c)', 'P_STATE(r0 c)']);
+});
