@@ -30,6 +30,10 @@ export function makeBlockNode(path: string, mode: number, major: number, minor: 
   checked(mknod(path, S_IFBLK | mode, device), 'mknod', path);
 }
 
+/** For a thread that may wait. The result, or a negative errno. */
+export const ioctlSync = (fd: number, request: number, argument: ArrayBufferView): number =>
+  ioctlWithPointer(fd, request, argument);
+
 /** Runs on a thread. The result, or a negative errno. */
 export const ioctl = (fd: number, request: number, argument: number | ArrayBufferView = 0): Promise<number> =>
   typeof argument === 'number'

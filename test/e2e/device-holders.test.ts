@@ -84,6 +84,26 @@ onMachine('file systems that /proc does not connect with the device hold it, too
 );
 
 onMachine(
+  'an idle loop device on top is a writer by how it was set up, whatever its read-only flag says',
+  () =>
+    DeviceLab.run('--size 16M', async (lab) => {
+      await lab.sh('on alpha drbdadm primary r0 && losetup -f --show $A >upper');
+      try {
+        await lab.sh('blockdev --setro $(cat upper)');
+        expect(await lab.refused('on alpha drbdadm secondary r0')).toMatch(/held open.*opened by kernel /s);
+      } finally {
+        await lab.sh('blockdev --setrw $(cat upper) && losetup -d $(cat upper)');
+      }
+      await lab.sh('losetup -r -f --show $A >upper');
+      try {
+        await lab.sh('on alpha drbdadm secondary r0');
+      } finally {
+        await lab.sh('losetup -d $(cat upper)');
+      }
+    }),
+);
+
+onMachine(
   'every node is there after up while others ask for the state; lab down leaves no mount',
   async () => {
     let folder = '';

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ioctl } from '../../system/device-files';
+import { ioctl, ioctlSync } from '../../system/device-files';
 import { errorCode } from '../../control/program/system-error';
 import { checked } from '../../system/libc';
 import { blockIoctl } from '../../system/processor';
@@ -33,7 +33,7 @@ const Request = {
 /** Sizes and offsets in struct loop_config, and in the struct loop_info64 that is part of it. */
 const Config = { BYTES: 304, BLOCK_SIZE: 4, INFO: 8 } as const;
 const Info = { BYTES: 232, FLAGS: 52, NAME: 56, NAME_BYTES: 63 } as const;
-const DIRECT_IO = 16;
+const [READ_ONLY, DIRECT_IO] = [1, 16];
 /** Others may take the same free loop device first. */
 const ATTACH_TRIES = 256;
 
@@ -144,6 +144,22 @@ export function loopFile(loop: number): string | undefined {
     return fs.readFileSync(path.join(BLOCKS, `loop${loop}`, 'loop/backing_file'), 'utf8').trimEnd();
   } catch {
     return undefined;
+  }
+}
+/** Whether a loop device has its file open for writing. Its flag in sysfs may be left from the device's previous user. */
+export function loopWritesFile(loop: number): boolean {
+  const info = Buffer.alloc(Info.BYTES);
+  let fd: number | undefined;
+  try {
+    if (fs.readFileSync(path.join(BLOCKS, `loop${loop}`, 'ro'), 'utf8').trim() !== '1') return true;
+    fd = fs.openSync(devicePath(loop), O_RDONLY);
+    return (
+      ioctlSync(fd, Request.GET_STATUS64, info) === 0 && (info.readUInt32LE(Info.FLAGS) & READ_ONLY) === 0
+    );
+  } catch {
+    return false;
+  } finally {
+    if (fd !== undefined) fs.closeSync(fd);
   }
 }
 export const allLoops = (): readonly number[] =>

@@ -8,7 +8,7 @@ import { blockDeviceAt } from '../../system/device-files';
 import { unescapeMount } from '../../system/mount-table';
 import { commandOf, type Holder } from './holders';
 import { type KernelDevice, partitionsOf, sysfsFolder } from './kernel-device';
-import { allLoops, loopFile } from './loop-device';
+import { allLoops, loopFile, loopWritesFile } from './loop-device';
 import { deviceOfMount, mountedDevices, mountedDevicesOfAll } from './mounted-devices';
 
 const [O_ACCMODE, O_NONBLOCK, O_PATH] = [3, 0o4000, 0o10000000];
@@ -70,7 +70,7 @@ function usersInKernel(devices: readonly KernelDevice[], match: Match): [KernelD
   return [
     ...allLoops().flatMap((upper) => {
       const below = match(loopFile(upper) ?? '');
-      return user(below, below !== undefined && readText(`/sys/block/loop${upper}/ro`).trim() !== '1');
+      return user(below, below !== undefined && loopWritesFile(upper));
     }),
     ...swaps.flatMap((file) => user(match(unescapeMount(file)), true)),
     ...devices.flatMap((device) =>
