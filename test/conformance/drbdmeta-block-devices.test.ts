@@ -61,7 +61,8 @@ onLoop.each([
   const both = async (...words: string[]) => {
     const here = await runHere(scratch, ['--force', '-', 'v09', ours, index, ...words]);
     const there = reference('--force', '-', 'v09', theirs, index, ...words);
-    expect([words, here.status]).toEqual([words, there.status]);
+    const said = `${words.join(' ')}: ${here.stderr}; the reference: ${there.stderr}`;
+    expect(`${said} (exit ${here.status})`).toBe(`${said} (exit ${there.status})`);
     expect([words, content(names[0]).equals(content(names[1]))]).toEqual([words, true]);
     compared++;
     return [here, there] as const;
