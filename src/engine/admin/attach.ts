@@ -18,7 +18,7 @@ import { reportsUuid, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { outOfSyncBits, setAllSlots, setSlot, slotOf } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
-import { forgetRefusal } from '../model/refusals';
+import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { committedDevice } from '../model/state-change';
 import { wakeStateWaiters, whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
@@ -47,7 +47,8 @@ export function attach(device: Device, request: AttachOrder, tell: Answer): void
   const answer: Answer = (reply) => {
     const { code, infoTexts } = reply;
     // A disk error during the attach is the cause, and stays the reason.
-    if (!isSuccess(code)) device.refusal ??= { kind: 'attach-refused', code, text: infoTexts.join(' ') };
+    if (!isSuccess(code) && device.refusal === undefined)
+      noteDiskRefusal(device, { kind: 'attach-refused', code, text: infoTexts.join(' ') });
     tell(reply);
   };
   beginAttach(device, diskOptions(request.options));

@@ -111,7 +111,7 @@ export class MetaDataMove {
     const [bytes, summary] = [encodeSuperblock09(image), summaryOf(image)];
     return (next) => {
       const finish = unlessFailed(next, () => {
-        superblockWriter.durable = summary;
+        superblockWriter.wrote(summary);
         next(0);
       });
       if (this.overlap) this.writeBlock(bytes, finish);

@@ -98,6 +98,10 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const superblock = withBases(this.target.superblock, this.bases);
     return { ...superblock, flags: withGeneration({ ...superblock, flags: superblock.flags | primaryFlag }) };
   }
+  /** Records what a move, which holds this writer, has brought to stable storage. */
+  wrote(summary: SuperblockWriter['durable']): void {
+    this.durable = summary;
+  }
 
   protected work(): void {
     const waiters = this.waiters.splice(0);
