@@ -25,6 +25,8 @@ export function afterCommit(change: StateChange): void {
     if (goes(link, 'cstate', ConnectionState.Connecting, ConnectionState.Connected))
       endHandshake(link.connection);
   stateCommitted(change);
+  // The event does not wait for the meta-data: a disk that hangs would hide the loss of a connection.
+  afterDeferred(resource, () => resource.host.notices.stateChanged(change));
   afterDeferred(resource, () => awaitStoredUuids(resource));
   afterDeferred(resource, () => runDeferred(change));
   wakeStateWaiters(resource);

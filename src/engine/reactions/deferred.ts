@@ -17,7 +17,6 @@ import { peersOf } from './finish-link';
 
 export function runDeferred(change: StateChange): void {
   const { resource } = change;
-  resource.host.notices.stateChanged(change);
   deferPeerDevices(change);
   for (const node of change.devices) deferDevice(change, node);
   for (const node of change.devices) outdateBehindDisklessPeer(node);
