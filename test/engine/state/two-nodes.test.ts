@@ -143,6 +143,26 @@ describe('the life of two nodes', () => {
     expect(world.calls).toContain('endAttempt(r0 bob)');
   });
 
+  test('the loss of the peer is reported although the disk hangs with a UUID that is not stored', () => {
+    const world = new World();
+    const resource = connected(world, DiskState.UpToDate, DiskState.UpToDate);
+    const reported = jest.spyOn(world.host.notices, 'stateChanged');
+    const backing = firstDevice(resource).backing;
+    if (backing === undefined) throw new Error('no disk');
+    const durable = { ...backing.superblockWriter.durable, currentUuid: 0xdeadn };
+    jest.spyOn(backing.superblockWriter, 'durable', 'get').mockReturnValue(durable);
+    const hangs = jest.spyOn(world, 'complete').mockImplementation(() => undefined);
+    const bob = peerDeviceNamed(resource, 'bob');
+    changeState(
+      resource,
+      { hard: true },
+      () => (bob.connection.next.cstate = ConnectionState.NetworkFailure),
+    );
+    world.settle();
+    expect(hangs).toHaveBeenCalled();
+    expect(reported).toHaveBeenCalledTimes(1);
+  });
+
   test('a Secondary that loses the Primary doubts its disk until the cluster was asked', () => {
     const world = new World();
     const resource = connected(world, DiskState.UpToDate, DiskState.UpToDate);
