@@ -98,10 +98,11 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   // A Primary needs no promotion: it goes on with our vote the moment it has a disk, its own or a peer's. Only a disk of ours makes it yield.
   const mayResume = peerRole === Role.Primary && !options.intentionalDiskless;
   const lowest = options.intentionalDiskless ? DiskState.Consistent : lowestOfDisk;
-  // The quorum of an Outdated or a connected peer may rest on our own vote, unless a node has been promoted with it.
+  // The quorum of a connected peer may rest on our own vote, unless a node has been promoted with it. That of a disk which is not UpToDate
+  // may rest on a diskless node that exposes newer data, and would outlast that node with our help.
   const needsNoVote = peer.now.repl === ReplicationState.Off || peerDevices.some(isWorkingPrimary);
   const isVouchedFor =
-    session.peerQuorate && (peerRole === Role.Primary || (peerDisk > DiskState.Outdated && needsNoVote));
+    session.peerQuorate && (peerRole === Role.Primary || (peerDisk === DiskState.UpToDate && needsNoVote));
   if ((peerDisk < lowest && !mayResume) || isVouchedFor || hasUuidThatKnowsVote(peer)) return false;
   if (
     vote.uuid === 0n
@@ -119,13 +120,14 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
 
 /**
  * The peer lacks the UUID of our vote, and the Primary of that UUID is gone. It connected before we voted, has lost its sync source, or is
- * an old Primary that we accepted while we had a disk. Any other needs a promotion, which an UpToDate disk with that UUID has to agree to.
+ * an old Primary that we accepted while we had a disk. One that knows that it is behind can stay beside a disk with that UUID.
  */
 export const holdsStaleVote = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
   peer.device.vote.uuid !== 0n &&
   (peer.connection.now.peerRole === Role.Primary ||
-    (isStale(peer.now.pdsk) && !peer.device.peerDevices.some(servesVotedData))) &&
+    (isStale(peer.now.pdsk) &&
+      !(isStale(peer.reportedDisk) && peer.device.peerDevices.some(servesVotedData)))) &&
   !peer.device.peerDevices.some(isWorkingPrimary) &&
   withholdsVote(peer, peer.now.pdsk, peer.connection.now.peerRole);
 

@@ -573,6 +573,7 @@ test.each([
     'tiebreaker-both',
     'manager b; luck 16596; resize b, until disk-operation 2; fail b writes; isolate a; heal a b,; wait, until disk-operation 8; fail a flushes 0.3; mend b',
   ],
+  ['two-disks-client-linstor', 'lag a c 64 data,; kill a; up a,; crash c,; pull b,; pull a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
