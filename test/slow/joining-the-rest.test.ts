@@ -78,18 +78,22 @@ scene('a new host without a disk takes no quorum, and gives none to who is alone
 });
 
 const second = new QuickLab({ hosts: 3, clients: 1, option });
-scene('a new disk gives the quorum to whom it can reach', second, async (lab) => {
-  await degrade(lab);
-  await newDisk(lab);
-  const joined = ['beta.quorum=true', 'gamma.quorum=true', 'gamma.disk=UpToDate', 'alpha.quorum=false'];
-  expect(await join(lab, ['alpha', 'delta'], ...joined)).toEqual({
-    alpha: false,
-    beta: true,
-    gamma: true,
-    delta: false,
-  });
-  await reunite(lab);
-});
+scene(
+  'a new disk on a host that kept its vote gives quorum to the equal disk that it reaches',
+  second,
+  async (lab) => {
+    await degrade(lab);
+    await newDisk(lab);
+    const joined = ['beta.quorum=true', 'gamma.quorum=true', 'gamma.disk=UpToDate', 'alpha.quorum=false'];
+    expect(await join(lab, ['alpha', 'delta'], ...joined)).toEqual({
+      alpha: false,
+      beta: true,
+      gamma: true,
+      delta: false,
+    });
+    await reunite(lab);
+  },
+);
 scene('a new host without a disk gets the quorum of those it can reach', second, async (lab) => {
   await degrade(lab);
   lab.giveUpDisk('gamma');
