@@ -85,7 +85,8 @@ export function leftOverVoters({ resource, configured, facts }: Case): readonly 
 
 export const forgetStep = (resource: string, nodes: readonly number[]): Step => ({
   command: inTurn(...nodes.map((node) => drbdsetup('forget-peer', resource, node))),
-  effect: 'removes its vote and its bitmap slot; should it ever come back it needs a full sync',
+  effect:
+    'removes its vote and its bitmap slot, and gives up any write that it alone has; should it ever come back it needs a full sync',
 });
 
 function leftOverVotes(subject: Case): readonly Finding[] {

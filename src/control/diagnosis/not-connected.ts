@@ -260,12 +260,16 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
     turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
       ? `${peer} last answered at ${clock(turnedAway.at)}, but closed the connection during the handshake. Its log has the reason.`
       : silence(subject, connection);
+  // A stored vote refuses a handshake without a word to this side.
+  const vote = resource.devices.every(({ info }) => info.hasQuorum)
+    ? ''
+    : ` If ${peer} runs, it may also refuse this host because a missing disk has newer data: 'why' there says so.`;
   return {
     id: 'waiting-for-peer',
     weight: Weight.Degraded,
     title: `waits for ${peer}`,
     since: lastLine(events, LOST, about)?.at,
-    meaning: `${whyDropped(subject, connection)}${state} This host keeps trying to connect.`,
+    meaning: `${whyDropped(subject, connection)}${state}${vote} This host keeps trying to connect.`,
     data: apart(subject, connection),
     steps: [
       ...proxySteps(subject, connection),

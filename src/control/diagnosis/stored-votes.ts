@@ -57,7 +57,7 @@ export function voteFindings({ facts, host, resource }: Case): readonly Finding[
       data: `I/O goes on. But ${host} may not know that UUID after a restart: further failures can then take an operator, or lose writes.`,
       steps: [
         {
-          first: `make that directory writable on ${host}, with some free space; a damaged file is replaced by the next vote`,
+          first: `if the file is damaged, connect the missing hosts: the next vote replaces it. Otherwise make that directory writable on ${host}, with some free space`,
           command: drbdadm('why', resource.name),
           effect:
             'shows whether the vote is stored, which the daemon tries every few seconds; changes nothing',
