@@ -115,15 +115,13 @@ const isOnCurrent = (other: PeerDevice | undefined, source: PeerUuids): boolean 
   other.now.pdsk !== DiskState.DUnknown &&
   reportsUuid(other, source.currentUuid);
 
-/** `uuid` is an ancestor of the source's, but none of our bitmap UUIDs: a third node that still has it would look like a split brain. */
+/** `uuid` is an ancestor of the source's, but none of our bitmap UUIDs: a third node that still has it, or votes for it, would be refused. */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
   const mayHaveIt = ({ peerNodeId, now, options, known }: PeerDevice): boolean =>
     slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n ||
-    (options.bitmap &&
-      (now.repl === ReplicationState.Off ||
-        now.pdsk < DiskState.Inconsistent ||
-        sameUuid(known.reportedUuid.uuid, uuid)));
+    (now.repl === ReplicationState.Off && (options.bitmap || device.resource.usesQuorum)) ||
+    (options.bitmap && (now.pdsk < DiskState.Inconsistent || sameUuid(known.reportedUuid.uuid, uuid)));
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;
