@@ -161,9 +161,9 @@ function growBitmap(device: Device, backing: BackingDevice, known: number, size:
     (device.diskOptions?.rsDiscardGranularity ?? 0) > 0 &&
     superblock.peers.every((slot) => slot.bitmapUuid === 0n) &&
     superblock.historyUuids.every((uuid) => uuid === 0n);
-  // A device in use grows with an attach only after a resize that failed, and no resync has made the new blocks equal.
+  // A device in use may have grown without a resync, unless an UpToDate disk has that size: that one has out-of-sync bits for us.
   const zeroed =
-    (device.size === 0 || size <= device.size) &&
+    (device.size === 0 || (size <= device.size && hasUpToDatePeerDisk(device))) &&
     device.diskOptions?.discardZeroesIfAligned === true &&
     superblock.currentUuid !== UUID_JUST_CREATED &&
     ((superblock.flags & DeviceFlag.WAS_UP_TO_DATE) !== 0 || thin);

@@ -574,6 +574,11 @@ test.each([
     'manager b; luck 16596; resize b, until disk-operation 2; fail b writes; isolate a; heal a b,; wait, until disk-operation 8; fail a flushes 0.3; mend b',
   ],
   ['two-disks-client-linstor', 'lag a c 64 data,; kill a; up a,; crash c,; pull b,; pull a'],
+  ['tiebreaker-linstor', 'refuse-writes b,; isolate c; mend b; replace a'],
+  [
+    'three-disks',
+    'remove b; hang c; resize a; add b; isolate c; heal a c; hang a; isolate c; mend c,; heal b c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
