@@ -579,6 +579,7 @@ test.each([
     'three-disks',
     'remove b; hang c; resize a; add b; isolate c; heal a c; hang a; isolate c; mend c,; heal b c',
   ],
+  ['two-disks-client', 'down b; idle; hold c a, until change 2; up b; write; busy'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -89,10 +89,17 @@ function repeatLater(resource: Resource, sequence: number, patience: number): vo
   resource.after(patience, () => {
     if (io.flushSequence !== sequence || !awaitsFlush(resource)) return;
     const haveAnswered = [...io.flushExpected].every(([primary, mask]) => (mask & bitOf(primary)) === 0);
-    if (haveAnswered) askPrimaries(resource, 2 * patience);
+    if (haveAnswered) askPrimaries(resource, isSourceCutOff(resource) ? patience : 2 * patience);
     else repeatLater(resource, sequence, patience);
   });
 }
+/** A source reaches no Primary, so its reply is not merely slow. A growing interval would delay the end long after that link is repaired. */
+const isSourceCutOff = ({ connections }: Resource): boolean =>
+  connections.some(
+    ({ now, peerDevices }) =>
+      now.peerRole !== Role.Primary &&
+      peerDevices.some((source) => isSyncTarget(source.now.repl) && peerSays(source, UUID_FLAG.STABLE)),
+  );
 const upToDatePeers = ({ connections }: Resource): number =>
   bitsOf(connections.filter(takesPart).filter(isUpToDate));
 const isUpToDate = (connection: Connection): boolean =>
