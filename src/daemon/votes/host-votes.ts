@@ -20,8 +20,11 @@ const KEPT_FOR = 24 * 3_600_000;
 /** Milliseconds. A daemon that has just started leaves time for its resources to come up. */
 const SWEEP_EVERY = 3_600_000;
 
-/** Stands for the vote in a damaged file. No disk has it, so the node waits until it has met every disk, or one with quorum. */
-const UNKNOWN_UUID = 0xffff_ffff_ffff_fffen;
+/**
+ * Stands for the vote in a damaged file. No disk has it, so the node waits until it has met every disk, or one with quorum. It differs
+ * from the all-ones bitmap UUID that peers send for "not in sync" in more than the lowest bit, which comparisons ignore.
+ */
+const UNKNOWN_UUID = 0xffff_ffff_ffff_fff0n;
 
 /** With its lowest bit set, a vote also corrects the disk's meta-data, and so is more than the disk knows. */
 const hasNoOlderDisk = (vote: Vote, { disk, info, statistics }: DeviceSnapshot): boolean =>
