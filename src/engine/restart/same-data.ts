@@ -68,7 +68,10 @@ export class SameData {
 
   constructor(private readonly before: ResourceRecord) {
     this.onOwnDisk = upToDateIn(before);
-    this.attachedAnew = new Set(before.attachedAnew);
+    const detached = before.snapshot.connections.flatMap(({ peerNodeId, peerDevices }) =>
+      peerDevices.filter(({ info }) => isDetached(info.disk)).map(({ volume }) => `${peerNodeId}/${volume}`),
+    );
+    this.attachedAnew = new Set([...(before.attachedAnew ?? []), ...detached]);
   }
 
   private get hasMissedPromotion(): boolean {

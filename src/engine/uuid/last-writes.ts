@@ -78,16 +78,19 @@ export function reviewCrash(device: Device, backing: BackingDevice): void {
 
 /**
  * This Secondary crashed while connected to a Primary, and may have lost unflushed writes. A crashed Primary has its own flag, and wins. As
- * in the kernel module, nothing is concluded with two disks and a diskless third node, unless they use quorum.
+ * in the kernel module, nothing is concluded with two connected disks and a diskless third node, unless they use quorum.
  */
 function stoppedUnderPrimary({ flags, peers, nodeId }: Superblock09, usesQuorum: boolean): boolean {
   const isAnother = ({ flags: known }: PeerSlot09, node: number): boolean => node !== nodeId && known !== 0;
   const hasBitmap = ({ flags: known }: PeerSlot09): boolean => (known & PeerFlag.HAVE_BITMAP) !== 0;
+  // CONNECTED is not kept for a diskless Primary.
+  const wasOnlyDisk = peers.every((slot) => (slot.flags & PeerFlag.CONNECTED) === 0);
   return (
-    (flags & DeviceFlag.PRIMARY_IND) !== 0 &&
-    (flags & DeviceFlag.CRASHED_PRIMARY) === 0 &&
-    peers.some((slot) => (slot.flags & PeerFlag.CONNECTED) !== 0) &&
-    (usesQuorum || peers.filter(hasBitmap).length > 1 || peers.filter(isAnother).every(hasBitmap))
+    (flags & (DeviceFlag.PRIMARY_IND | DeviceFlag.CRASHED_PRIMARY)) === DeviceFlag.PRIMARY_IND &&
+    (usesQuorum ||
+      wasOnlyDisk ||
+      peers.filter(hasBitmap).length > 1 ||
+      peers.filter(isAnother).every(hasBitmap))
   );
 }
 

@@ -580,6 +580,10 @@ test.each([
     'remove b; hang c; resize a; add b; isolate c; heal a c; hang a; isolate c; mend c,; heal b c',
   ],
   ['two-disks-client', 'down b; idle; hold c a, until change 2; up b; write; busy'],
+  [
+    'two-disks-client',
+    'luck 26543; slow-disk a 0.64,; slow-disk b 5.7,; lag c a 0.95,; kill b; write; up b, until change 4; pull a; mend a,; crash c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
