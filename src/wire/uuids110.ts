@@ -24,6 +24,8 @@ export const UUID_FLAG = {
   VERIFIES_PIECES: 0x4_0000_0000n,
   /** As well: no write has completed under the current UUID, and the sender takes it back if the peer does not know it. */
   UNUSED_CURRENT: 0x8_0000_0000n,
+  /** As well: the sender had quorum until a new disk began to count, and no other node can have gained it since. */
+  HAD_QUORUM: 0x10_0000_0000n,
   /** As well: a resync may step over holes. */
   KNOWS_HOLES: 0x100_0000_0000n,
   /** As well: the sender takes the packets from 0x7500 on, and `DDS.IN_TURNS`. */
@@ -35,6 +37,7 @@ export const OWN_UUID_FLAGS =
   UUID_FLAG.KEEPS_BITS |
   UUID_FLAG.VERIFIES_PIECES |
   UUID_FLAG.UNUSED_CURRENT |
+  UUID_FLAG.HAD_QUORUM |
   UUID_FLAG.KNOWS_HOLES |
   UUID_FLAG.KNOWS_BAD_BLOCKS;
 

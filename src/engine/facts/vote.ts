@@ -3,6 +3,7 @@
  * majority has a node that knows of it. That node does not connect to a disk without that UUID while another disk may have it.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { absentNodes } from '../disk/superblock-writer';
 import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
@@ -10,7 +11,7 @@ import { hasNode } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { currentUuidOf, deletedDisks, hasNewerUuidThan, isStale } from './data-trust';
 import { hasOwnData, servesData } from './node-data';
-import { isOrBecomesSyncTarget } from './derived';
+import { isOrBecomesSyncTarget, peerSays } from './derived';
 
 export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
@@ -85,6 +86,12 @@ function mayGetOlderData(peer: PeerDevice): boolean {
   );
 }
 
+/** We are new, and the connecting peer had quorum until it counted us. */
+const lostQuorumToUs = (peer: PeerDevice): boolean =>
+  peer.device.vote.uuid === 0n &&
+  peer.now.repl === ReplicationState.Off &&
+  peerSays(peer, UUID_FLAG.HAD_QUORUM);
+
 /**
  * Whether to refuse a peer that connects, or whose disk becomes better. A peer with quorum is accepted: an operator has forced it, or others have voted. A
  * node without data or vote may have been part of the last majority, so it waits until it has seen every disk, then takes the newest.
@@ -104,6 +111,7 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   const isVouchedFor =
     session.peerQuorate && (peerRole === Role.Primary || (peerDisk === DiskState.UpToDate && needsNoVote));
   if ((peerDisk < lowest && !mayResume) || isVouchedFor || hasUuidThatKnowsVote(peer)) return false;
+  if (peerDisk === DiskState.UpToDate && lostQuorumToUs(peer)) return false;
   if (
     vote.uuid === 0n
       ? options.intentionalDiskless || now.disk >= DiskState.Outdated

@@ -292,6 +292,8 @@ export class Device {
   forceDetach = false;
   /** This node had quorum alone when its disk was last used. */
   restoreQuorum = false;
+  /** Quorum was lost only because a new disk began to count. No node has left since, and no neighbour has connected to another disk. */
+  lostQuorumToNewDisk = false;
   /**
    * The result of the last resync as target. `failed`: blocks could not be read or written, and only an operator can help. `stable`: the
    * source was stable, and no data have come from an unstable one since.

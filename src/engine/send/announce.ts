@@ -108,6 +108,7 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   if (device.crashedPrimary && device.keptAllWrites) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;
   if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_BITS;
+  if (device.lostQuorumToNewDisk) flags |= UUID_FLAG.HAD_QUORUM;
   if (peerDevice.inHandshake && predecessorOfUnused(device) !== undefined) flags |= UUID_FLAG.UNUSED_CURRENT;
   const inDoubt = device.now.disk <= DiskState.Negotiating && isInDoubt(committedDevice(device), 'old');
   if ((metaFlags & DeviceFlag.CONSISTENT) === 0 || inDoubt) flags |= UUID_FLAG.INCONSISTENT;

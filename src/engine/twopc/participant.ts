@@ -33,7 +33,7 @@ import {
 } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 import { requestPing } from '../send/keep-alive';
-import { countAsVoter } from '../state/members';
+import { countAsVoter, noteNeighbourConnect } from '../state/members';
 import { afterDeferred, changeState } from '../state/transaction';
 import { addOwnPrimary } from './check-primaries';
 import { beginHandshake, endSession } from './exchange';
@@ -315,6 +315,7 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   const reached = reachable ?? NO_NODES;
   const neighbours = resource.connections.filter(({ peerNodeId }) => hasNode(reached, peerNodeId));
   noteLeftOut(resource, neighbours, reached);
+  noteConnect(remote);
   const agreed = { ...packet, areIncapable: (packet.flags & TWOPC_FLAG.PRI_INCAPABLE) !== 0 };
   const options = { ...remoteOptions(remote), prepared: true, twopc: true, reachable };
   const code = changeState(resource, options, () => editRemoteChange(remote, agreed));
@@ -339,7 +340,12 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
   endSession(joiningPeer(remote));
 }
 function noteMissedVerdict(remote: RemoteTransaction): void {
-  if (remote.answered === 'P_TWOPC_YES' && isFarPromotion(remote)) remote.resource.twopc.missedPromotions++;
+  if (remote.answered !== 'P_TWOPC_YES') return;
+  if (isFarPromotion(remote)) remote.resource.twopc.missedPromotions++;
+  noteConnect(remote);
+}
+function noteConnect({ resource, isConnect, packet }: RemoteTransaction): void {
+  if (isConnect) noteNeighbourConnect(resource, [packet.initiatorNodeId, packet.targetNodeId]);
 }
 function endRemote(remote: RemoteTransaction): void {
   remote.timer?.cancel();

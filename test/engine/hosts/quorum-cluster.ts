@@ -6,12 +6,14 @@ import { expectClient, setLink } from './clients';
 import { TestHost } from './two-hosts';
 
 const BLOCK = 4096;
-const NAMES = ['alpha', 'bravo', 'charlie', 'delta'];
+const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo', 'foxtrot'];
 const r0 = { resource: 'r0' };
 
 interface Layout {
   readonly disks: number;
   readonly clients?: number;
+  /** How many peers the meta-data have room for. */
+  readonly slots?: number;
   readonly resource?: object;
   readonly net?: object;
 }
@@ -29,7 +31,7 @@ export class QuorumCluster {
   /** All are connected, UpToDate and Secondary. */
   constructor(private readonly layout: Layout) {
     const names = NAMES.slice(0, layout.disks + (layout.clients ?? 0));
-    this.hosts = names.map((name, id) => new TestHost(this.world, name, id, `10.0.0.${id + 1}`));
+    this.hosts = names.map((_, id) => this.newHost(id));
     for (const host of this.hosts) this.start(host);
     const [first] = this.named;
     this.until(() => this.isConnected());
@@ -41,7 +43,34 @@ export class QuorumCluster {
     return this.hosts as unknown as FourHosts;
   }
   private hasDisk({ nodeId }: TestHost): boolean {
-    return nodeId < this.layout.disks;
+    const { disks, clients = 0 } = this.layout;
+    return nodeId < disks || nodeId >= disks + clients;
+  }
+  /** A host with a blank disk, which is not started yet. `drbdadm adjust` tells the `running` hosts of it. */
+  addDisk(running: readonly TestHost[]): TestHost {
+    const added = this.newHost(this.hosts.length);
+    this.hosts.push(added);
+    for (const host of running) {
+      this.addPeer(host, added);
+      host.connect(added);
+    }
+    return added;
+  }
+  private newHost(id: number): TestHost {
+    return new TestHost(this.world, NAMES[id] ?? '', id, `10.0.0.${id + 1}`, this.layout.slots);
+  }
+  private addPeer(host: TestHost, peer: TestHost): void {
+    const net = {
+      'rr-conflict': 'retry-connect',
+      'ping-int': 1,
+      'connect-int': 1,
+      ...this.layout.net,
+    } as const;
+    const local = { family: 'ipv4', host: host.address, port: 7788 } as const;
+    const on = { ...r0, peerNodeId: peer.nodeId };
+    host.must({ command: 'new-peer', ...on, options: { _name: peer.name, ...net } });
+    host.must({ command: 'new-path', ...on, local, remote: { ...local, host: peer.address } });
+    if (!this.hasDisk(peer)) expectClient(host, peer);
   }
 
   /** The daemon, and `drbdadm up`. */
@@ -53,14 +82,7 @@ export class QuorumCluster {
       'on-suspended-primary-outdated': 'force-secondary',
       ...this.layout.resource,
     } as const;
-    const net = {
-      'rr-conflict': 'retry-connect',
-      'ping-int': 1,
-      'connect-int': 1,
-      ...this.layout.net,
-    } as const;
     const peers = this.hosts.filter((peer) => peer !== host);
-    const local = { family: 'ipv4', host: host.address, port: 7788 } as const;
     this.openers.delete(host);
     host.start();
     host.must({ command: 'new-resource', ...r0, nodeId: host.nodeId, options: resource });
@@ -71,12 +93,7 @@ export class QuorumCluster {
       volume: 0,
       options: { diskless: !this.hasDisk(host) },
     });
-    for (const peer of peers) {
-      const on = { ...r0, peerNodeId: peer.nodeId };
-      host.must({ command: 'new-peer', ...on, options: { _name: peer.name, ...net } });
-      host.must({ command: 'new-path', ...on, local, remote: { ...local, host: peer.address } });
-      if (!this.hasDisk(peer)) expectClient(host, peer);
-    }
+    for (const peer of peers) this.addPeer(host, peer);
     if (this.hasDisk(host)) host.attach();
     for (const peer of peers) host.connect(peer);
   }
