@@ -15,10 +15,11 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { sendProtocol, tuneStreams } from '../connection/agree';
 import { tlsFiles } from '../connection/encrypt-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
+import { deletedDisks } from '../facts/data-trust';
 import { isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
 import { markDirty } from '../model/meta-data';
-import { type Connection, type HostState, type Resource } from '../model/objects';
+import { type Connection, type Device, type HostState, type Resource } from '../model/objects';
 import { isInvalidNodeId, nodeBit } from '../node-mask';
 import { givenNetOptions, keptOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
@@ -146,10 +147,17 @@ function checkPath(own: Connection, local: SocketAddress, remote: SocketAddress)
   return undefined;
 }
 
+const MAY_GIVE_UP_WRITES =
+  'This node had no quorum, so the forgotten disk may have newer writes. A promotion gives them up. To keep them, add that peer again first.';
+const mayLackWritesOf = ({ resource, now, backing }: Device, node: number): boolean =>
+  !now.haveQuorum &&
+  (deletedDisks(resource).includes(node) || (backing?.superblock.peers[node]?.bitmapIndex ?? -1) >= 0);
+
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
   if (isInvalidNodeId(request.peerNodeId)) return answer(refuse(ErrorCode.InvalidPeerNodeId));
   if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
+  const isAtRisk = resource.devices.some((device) => mayLackWritesOf(device, request.peerNodeId));
   noteLeftDisks(resource, nodeBit(request.peerNodeId), false);
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
@@ -159,5 +167,5 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
     slot.flags = 0;
     markDirty(device);
   }
-  whenStored(resource.devices, answer)(OK);
+  whenStored(resource.devices, answer)(isAtRisk ? { ...OK, infoTexts: [MAY_GIVE_UP_WRITES] } : OK);
 }

@@ -118,3 +118,23 @@ test.each([0, 1, 2, 3, 4])(
     cluster.write(a, 0, 2);
   },
 );
+
+test('forget-peer warns if the forgotten disk may have the last writes', () => {
+  const cluster = new QuorumCluster({ disks: 2, clients: 1 });
+  const [a, b, c] = cluster.named;
+  const forget = (host: TestHost, { nodeId: peerNodeId }: TestHost): string => {
+    host.must({ command: 'del-peer', resource: 'r0', peerNodeId, force: false });
+    const { code, infoTexts } = host.request({ command: 'forget-peer', resource: 'r0', peerNodeId });
+    expect(code).toBe(101);
+    return infoTexts.join();
+  };
+  cluster.promote(a);
+  cluster.powerOff(b);
+  cluster.settle();
+  cluster.write(a, 0, 1);
+  expect(forget(a, b)).toBe('');
+  cluster.powerOff(a);
+  cluster.start(b);
+  cluster.settle();
+  for (const host of [b, c]) expect(forget(host, a)).toContain('may have newer writes');
+});
