@@ -165,7 +165,7 @@ const forgetPeer = withConnection((scope, peer) => {
   const second = (diskless < 0 ? volumes : volumes.slice(0, diskless)).map((volume) =>
     drbdmetaCall(scope.settings, resource, volume, 'forget-peer', { nodeId, limit: 'short' }),
   );
-  const step: Step = { kind: 'fall-back', first, finalCodes: [11, 17], shownCodes: [11, 17], second };
+  const step: Step = { kind: 'fall-back', first, finalCodes: [11, 17], shownCodes: [0, 11, 17], second };
   return diskless < 0 ? [step] : [{ ...step, thenComplain: diskMissing('forget-peer') }];
 });
 

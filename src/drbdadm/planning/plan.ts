@@ -41,7 +41,7 @@ export type Step =
   | {
       readonly kind: 'fall-back';
       readonly first: BackEndCall;
-      /** Results of `first` that end the step, and those of them whose held messages are shown. */
+      /** Results of `first` that end the step, and those whose held messages are shown. */
       readonly finalCodes: readonly number[];
       readonly shownCodes: readonly number[];
       readonly second: readonly BackEndCall[];

@@ -148,7 +148,7 @@ function checkPath(own: Connection, local: SocketAddress, remote: SocketAddress)
 }
 
 const MAY_GIVE_UP_WRITES =
-  'This node had no quorum, so the forgotten disk may have newer writes. A promotion gives them up. To keep them, add that peer again first.';
+  'This node had no quorum, so the forgotten disk may have newer writes. A promotion gives them up. To keep them, add that peer again, and promote only once it is connected.';
 const mayLackWritesOf = ({ resource, now, backing }: Device, node: number): boolean =>
   !now.haveQuorum &&
   (deletedDisks(resource).includes(node) || (backing?.superblock.peers[node]?.bitmapIndex ?? -1) >= 0);
