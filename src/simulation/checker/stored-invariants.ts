@@ -136,16 +136,14 @@ function blindVoters(
   disks: readonly Stored[],
   volume: number,
 ): ManagedNode[] {
-  // A tiebreaker keeps quorum, and never grants it.
-  const hasVote = (node: ManagedNode): boolean =>
-    !node.layout.diskless ||
-    (behind.node.diskIsUpToDate &&
-      behind.node.device?.now.haveQuorum === true &&
-      node.isEstablished(behind.node));
-  return primary.peers.filter((node) => {
-    const heard = node.machine.votes.recall(resourceName, volume);
-    return hasVote(node) && !knowsBetter(node, behind, disks, heard);
-  });
+  const blind = primary.peers.filter(
+    (node) => !knowsBetter(node, behind, disks, node.machine.votes.recall(resourceName, volume)),
+  );
+  const blindDisks = blind.filter(({ layout }) => !layout.diskless);
+  if (!behind.node.diskIsUpToDate || behind.node.device?.now.haveQuorum !== true) return blindDisks;
+  // A tiebreaker keeps quorum, and never grants it. A node that is away cannot add to that: its connect waits until dead links are dropped.
+  const connected = blind.filter((node) => node === behind.node || node.isEstablished(behind.node));
+  return connected.length > blindDisks.length ? connected : blindDisks;
 }
 
 /** This disk has just become UpToDate. */

@@ -584,6 +584,10 @@ test.each([
     'two-disks-client',
     'luck 26543; slow-disk a 0.64,; slow-disk b 5.7,; lag c a 0.95,; kill b; write; up b, until change 4; pull a; mend a,; crash c',
   ],
+  [
+    'four-disks-client',
+    'lag b d 1.1 data,; lag c b 2.1 data,; lag c d 4.6,; isolate a,; isolate e, 100 ms; down c, 2090 ms; heal a e,; heal a c,; heal c e,; up c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
