@@ -253,7 +253,7 @@ export interface Network {
   ): ConnectAttempt;
 }
 
-// --- the rest
+// --- digests, helpers, log, shared memory and stored votes
 
 export interface Digest {
   /** Bytes. */

@@ -143,7 +143,7 @@ function takeBackCurrentDisk(device: Device, backing: BackingDevice): void {
   const former = superblock.currentUuid;
   if (exposedUuid !== 0n && !sameUuid(exposedUuid, former)) {
     setCurrentUuid(device, exposedUuid);
-    // A peer that was lost meanwhile may have the UUID in between.
+    // A peer that was lost meanwhile may have the previous exposed UUID, so that enters the history too.
     for (const uuid of new Set([former, device.known.exposedUuidPredecessor || former]))
       pushHistory(device, uuid);
     noteRelabelled(device, former);
@@ -161,7 +161,7 @@ function growBitmap(device: Device, backing: BackingDevice, known: number, size:
     (device.diskOptions?.rsDiscardGranularity ?? 0) > 0 &&
     superblock.peers.every((slot) => slot.bitmapUuid === 0n) &&
     superblock.historyUuids.every((uuid) => uuid === 0n);
-  // A device in use may have grown without a resync, unless an UpToDate disk has that size: that one has out-of-sync bits for us.
+  // If the device grew while in use, its new blocks count as zeros only beside an UpToDate peer, which has out-of-sync bits for us.
   const zeroed =
     (device.size === 0 || (size <= device.size && hasUpToDatePeerDisk(device))) &&
     device.diskOptions?.discardZeroesIfAligned === true &&

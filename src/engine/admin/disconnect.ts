@@ -89,7 +89,7 @@ function tryDisconnect(
     volume: NO_VOLUME,
     target: connection,
     edit: (phase, outcome) => {
-      // Roles may have changed while this waited for its turn.
+      // Roles may have changed while this disconnect was queued.
       if (phase === 'prepare') who = outdated(connection, options);
       connection.next.cstate = ConnectionState.Disconnecting;
       if (connection.now.cstate !== ConnectionState.Connected) return;

@@ -122,7 +122,7 @@ export function invalidate(device: Device, request: Invalidate, answer: Answer):
   };
   tryNext();
 }
-/** Refused while a peer is connected, since it is not asked: this may be a diskless Primary's only disk. */
+/** `invalidate` without a sync source. Refused while a peer is connected: ours may be a diskless Primary's only disk. */
 function invalidateAlone(device: Device, answer: Answer): void {
   const { resource } = device;
   if (resource.connections.some(isConnected)) {

@@ -86,7 +86,7 @@ export function invalidateRemote(peerDevice: PeerDevice, request: InvalidateRemo
   agreeOnResync(peerDevice, repl, 'invalidate-remote', (code, infoTexts) => {
     if (isSuccess(code) && request.resetBitmap === false) resyncDifferingBlocks(peerDevice);
     if (code !== StateCode.NeedConnection || !resource.isPrimary) return answer(refuse(code, ...infoTexts));
-    // A third disk would resync the peer by its own bitmap, and then have our bits cleared.
+    // A third node would resync the peer by its own bitmap, not in full, and its report would then clear our out-of-sync bits.
     if (device.peerDevices.some((other) => other !== peerDevice && wantsBitmap(other)))
       return answer(refuse(code, 'Connect that peer first, or run invalidate there.'));
     const alone = changeState(resource, { tag: 'invalidate-remote', verbose: true }, () => {

@@ -75,7 +75,7 @@ const REFUSALS: Partial<Record<DisksFollowed, number>> = {
   failed: ErrorCode.MetaIo,
 };
 
-/** A Primary is the source of the new storage, so it has to set the bits. A kernel module or an earlier release would not, in turns. */
+/** Asks to resync new storage one peer at a time, unless a diskful Primary (kernel module, earlier release) would set no bits for it. */
 function resyncFlags({ resource, peerDevices }: Device): number {
   const setsBits = (peer: PeerDevice): boolean =>
     peer.connection.now.peerRole !== Role.Primary ||

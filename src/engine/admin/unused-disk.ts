@@ -8,7 +8,7 @@ import { type Device } from '../model/objects';
 import { type Answer } from './answer';
 
 const MIB = 1024 * 1024;
-/** Internal meta-data take up to a thousandth of the disk, and what does not fill a unit of the bitmap is lost. */
+/** Internal meta-data take up to a thousandth of the disk, and the device's size is rounded down to whole units of the bitmap. */
 const USUAL_LOSS = 1 / 64;
 const SMALL = (4 * MIB) / SECTOR;
 

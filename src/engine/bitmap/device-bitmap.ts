@@ -220,7 +220,7 @@ export class DeviceBitmap {
     const source = this.slotBits[from];
     return source === undefined || from === to ? 0 : (this.slotBits[to]?.merge(source) ?? 0);
   }
-  /** What is set in `from` is set in every slot but the `spared` ones. Returns how many bits are newly set. */
+  /** Adds the bits of slot `from` to every slot but the `spared` ones. Returns how many bits are newly set. */
   spreadSlot(from: number, spared: readonly number[] = []): number {
     let changed = 0;
     for (let slot = 0; slot < this.slots; slot++)

@@ -10,7 +10,7 @@ const GROUP = 1024;
 export class DirtyPages {
   private readonly changes = new Uint8Array(this.pages);
   private readonly inGroup = new Uint16Array(Math.ceil(this.pages / GROUP));
-  /** Dirty pages. */
+  /** The number of dirty pages. */
   count = 0;
 
   constructor(readonly pages: number) {}

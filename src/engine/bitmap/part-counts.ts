@@ -4,7 +4,7 @@
 const GROUP = 256;
 
 export class PartCounts {
-  /** Of all parts. */
+  /** The bits set in all parts. */
   total = 0;
   readonly parts = Math.ceil(this.bits / this.partBits);
   private readonly counts = new Uint16Array(this.parts);

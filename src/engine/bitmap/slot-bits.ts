@@ -43,7 +43,7 @@ export class PartMemory {
     this.free.push(...Array.from({ length: length - 1 }, (_, i) => partAt(i)));
     return partAt(length - 1);
   }
-  /** What a part consists of has changed. */
+  /** Called when a part of the bitmap has become all clear, all set, or mixed. */
   place(_slot: number, _part: number, _content: Uint32Array | 'clear' | 'set'): void {}
 }
 
@@ -109,7 +109,7 @@ export class SlotBits {
     this.close(part, words, pattern === 0 ? -change : change);
   }
 
-  /** The whole part was all set or all clear, and is the other now. */
+  /** Flips a whole part from all set to all clear, or back. */
   private fill(part: number, count: number, kind: number): void {
     const lastWord = Math.ceil(this.counts.sizeOf(part) / 32) - 1;
     for (let page = this.pageOf(part, 0); page <= this.pageOf(part, lastWord); page++)
@@ -158,7 +158,7 @@ export class SlotBits {
     }
     return this.count - before;
   }
-  /** Becomes what `other`, of the same size, is. */
+  /** Replaces these bits with those of `other`, a slot of the same size. */
   copy(other: SlotBits): void {
     this.clear(0, this.bits, other);
     this.merge(other);

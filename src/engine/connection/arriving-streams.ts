@@ -44,7 +44,7 @@ export interface ArrivalWaiter {
 }
 
 export class ArrivingStreams {
-  /** Oldest first. */
+  /** Streams that have sent no initial packet yet, oldest first. */
   private readonly silent = new Map<HeldStream, TimerHandle>();
   private readonly arrived: { readonly held: HeldStream; readonly kind: StreamKind }[] = [];
 

@@ -1,4 +1,4 @@
-/** The transaction that makes two nodes neighbours, and what becomes of a failed one (engine.md 5.4). */
+/** The two-phase commit that takes a connection from Connecting to Connected, and the handling of its failure (engine.md 5.4). */
 import { isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';

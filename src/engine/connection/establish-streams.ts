@@ -127,8 +127,6 @@ export class EstablishStreams implements ConnectWaiter {
     this.waitForIncoming();
   }
 
-  // --- steps
-
   private currentPath(): Path | undefined {
     const { paths } = this;
     return paths[this.pathIndex % Math.max(1, paths.length)];
@@ -200,8 +198,6 @@ export class EstablishStreams implements ConnectWaiter {
     this.stop();
     this.waiter.onCannotEstablish(reason);
   }
-
-  // --- helpers
 
   private logOnce(subject: 'address' | 'stranger', level: LogLevel, text: string): void {
     if (!this.logged.has(subject)) logTransport(this.connection, level, text);

@@ -54,7 +54,7 @@ function answerAfterResize(peerDevice: PeerDevice): void {
 /** The size of the device if the size in use on the peer counts as agreed. That of a diskless peer never does. */
 const sizeWith = ({ device, sizes }: PeerDevice): number =>
   determineSize(device, false, sizes.dSize > 0 ? sizes.cSize : 0);
-/** The peer uses a size that fits our disk, but exceeds what we know the other nodes to hold. */
+/** The peer's device size fits our disk, but is larger than the disks of the other nodes are known to be. */
 const claimsMore = (peer: PeerDevice): boolean => sizeWith(peer) > determineSize(peer.device);
 /** A peer that connects or attaches sends its UUIDs after its sizes. */
 const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
@@ -115,7 +115,7 @@ function warnOfDifference(peerDevice: PeerDevice, what: string, own: number, pee
 /** The configured size is the peer's from now on; in a handshake the smaller one, if both are configured. */
 function adoptUserSize(peerDevice: PeerDevice): void {
   const { device, sizes, inHandshake } = peerDevice;
-  // A diskless peer without a size of its own has no say.
+  // A diskless peer without a configured `size` does not change ours.
   if (sizes.uSize === 0 && sizes.dSize === 0) return;
   if (!inHandshake) return changeOptionsOfDisk(device, { size: sizes.uSize });
   const own = device.diskOptions?.size ?? 0;

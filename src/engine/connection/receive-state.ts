@@ -138,7 +138,7 @@ export function refuseClientWithDisk(peerDevice: PeerDevice, disk: DiskState): H
   return giveUp(peerDevice.connection);
 }
 
-/** A connected peer attaches a disk, or reports a better one, that our stored vote speaks against. */
+/** A connected peer attaches a disk, or reports a better disk state, and our stored vote says that its data may be old. */
 function bringsStaleData(peerDevice: PeerDevice, announced: PeerState, disk: DiskState): boolean {
   const { device, reportedDisk } = peerDevice;
   // In a new resource no vote is stored yet, and the first UpToDate disk is the one that the operator has chosen.
@@ -203,7 +203,7 @@ function finishedByPeer(peerDevice: PeerDevice, state: PeerState): boolean {
   if (now.repl !== ReplicationState.VerifyT) return false;
   noteReportedReplication(peerDevice, state.conn);
   verifyTargetOf(peerDevice)?.peerFinished();
-  // If either disk was not UpToDate, or no longer is, the state has to be processed further. An Outdated kernel module verifies forever.
+  // Unless both disks are UpToDate, the rest of this P_STATE still applies. An Outdated kernel module verifies forever.
   return [device.now.disk, now.pdsk, state.disk].every((disk) => disk === DiskState.UpToDate);
 }
 

@@ -266,7 +266,7 @@ export class Receiver {
   }
   private onControlClosed(connection: Connection): void {
     if (connection.link.phase !== 'running') return this.retry(connection);
-    // The data stream still holds the verdict on the disconnect, or its own end.
+    // In an orderly disconnect, the commit or the close is still to be read from the data stream.
     if (connection.link.expectsEnd) return;
     this.reportClosed(connection, 'warning', 'meta connection shut down by peer.');
     const fail = (): void => this.fail(connection, ConnectionState.NetworkFailure);

@@ -25,7 +25,7 @@ const NOTED =
  * sync.
  */
 export function noteOverwritten(device: Device, { sector, sectors }: SectorRange, sender?: PeerDevice): void {
-  // Nearly every write finds none.
+  // Fast path: nearly no write overlaps a resync or verify request.
   if (device.io.intervals.find(sector, sectors, NOTED) === undefined) return;
   device.io.intervals.forEach(sector, sectors, NOTED, (interval) => {
     if (interval instanceof ResyncInterval && interval.source === sender) return;

@@ -220,7 +220,7 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
   }
 }
 
-/** `condition` is looked at after each committed change. */
+/** Waits until `condition` holds after a state change, for at most `milliseconds`. */
 function waitForState(
   resource: Resource,
   milliseconds: number,

@@ -62,7 +62,7 @@ export class OpenFile implements Opener {
     const io = new AppIo(device, waiter);
     if (!this.writable) return io.fail(Errno.EROFS);
     if (!this.isValid(offset, length, operation === 'write')) return io.fail(Errno.EIO);
-    // Sizes are whole sectors; what does not fill one at the ends stays as it is for a discard.
+    // A discard leaves partial sectors at its ends untouched.
     const first = operation === 'discard' ? Math.ceil(offset / 512) * 512 : offset;
     const end = operation === 'discard' ? Math.floor((offset + length) / 512) * 512 : offset + length;
     const most = operation === 'write' ? largestRequest(device) : largestDiscard(device);

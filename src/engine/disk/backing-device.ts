@@ -48,7 +48,7 @@ export class BackingDevice implements MetaDataTarget {
   readonly scheduler = this.owner.scheduler;
   readonly dataDisk = this.opened.dataDisk;
   readonly metaDisk = this.opened.metaDisk;
-  /** Both, or one with internal meta-data. */
+  /** The data disk and, if external, the meta-data disk. */
   readonly disks = [...new Set([this.dataDisk, this.metaDisk])];
   readonly superblock = this.opened.superblock;
   /** The current UUID that the disk came with. */

@@ -15,7 +15,7 @@ const RUN_PAGES = 64;
 const MOST_PAGES = 1024;
 
 interface Job {
-  /** Without it, every dirty page. */
+  /** The pages to write; undefined: every dirty page. */
   readonly pages?: readonly number[] | undefined;
   /** Where the bitmap is to be on the meta-data disk, if not in its present place. */
   readonly bitmapByte?: number;

@@ -1,4 +1,3 @@
-/** Waiters for operations on disks. */
 import { type DiskWaiter, type ErrnoCode } from '../ports';
 
 export type Done = (error: ErrnoCode) => void;

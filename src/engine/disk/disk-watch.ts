@@ -172,7 +172,7 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
   get needsWriteBack(): boolean {
     return this.port.needsWriteBack === true;
   }
-  /** What had completed when `flushMark` had that value is on stable storage. */
+  /** True if all writes that had completed when `flushMark` was `mark` are on stable storage. */
   isFlushedSince(mark: number): boolean {
     return this.flushedMark > mark;
   }

@@ -42,7 +42,7 @@ export abstract class MetaDataWriter implements Task {
   protected endWrite(): void {
     this.isWriting = false;
   }
-  /** What is asked for in one event-loop iteration shares a write. */
+  /** Meta-data updates of one event-loop iteration share one disk write. */
   protected schedule(): void {
     if (this.idle) this.target.writerPaused();
     else if (!this.isWriting) this.turn.soon(this.target.scheduler, this);
@@ -80,7 +80,7 @@ export interface MetaDataTarget {
   isReadyForWrites(): boolean;
   /** `done` is called when both are stored, or with an error. */
   getReadyForWrites(done: Done): void;
-  /** The caller's last operation ended and none is queued: a detach may wait for that. */
+  /** A meta-data writer has become idle: a detach may wait for that. */
   writerPaused(): void;
   /** `where` is the name that the log line of engine.md 9.3 shows. */
   onMetaDataError(where: 'drbd_md_write' | '__al_write_transaction' | 'bm_rw_range'): void;

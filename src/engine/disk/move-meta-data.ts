@@ -104,7 +104,7 @@ export class MetaDataMove {
     const image = this.backing.superblockWriter.imageWithPrimaryFlag();
     this.writeBlock(encodeSuperblock09(distrustful(image)), next);
   };
-  /** Taken before the bitmap is written: what changes meanwhile may rely on bits that this write lacks. */
+  /** Copies the superblock before the bitmap is written: a later change may rely on bits that this bitmap write lacks. */
   private superblockAsItIs(): Step {
     const { superblockWriter } = this.backing;
     const image = { ...superblockWriter.imageWithPrimaryFlag(), ...this.offsets };

@@ -44,7 +44,7 @@ export interface AttachRequest {
   readonly firstTransaction: number;
 }
 export interface AttachFailure {
-  /** ErrorCode. */
+  /** An `ErrorCode`. */
   readonly code: number;
   readonly info?: string | undefined;
 }

@@ -30,9 +30,9 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private timer: TimerHandle | undefined;
   /** What is on stable storage. */
   durable = summaryOf(this.target.superblock);
-  /** Of the superblock that is being written: after a power cut the disk has these or the durable ones. */
+  /** The flags of the superblock that is being written: after a power cut the disk has either these or the durable ones. */
   private flagsInFlight: number | undefined;
-  /** Waiting for the write that starts next. */
+  /** Callbacks that wait for the next write of the superblock. */
   private readonly waiters: Done[] = [];
   private contentsLost = false;
   private waitsForBitmap = false;
@@ -112,7 +112,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     this.dirty = false;
     this.stop();
     this.beginWrite();
-    // Taken before the bitmap is written: what changes meanwhile may rely on bits that this write lacks.
+    // The superblock is copied before the bitmap is written: a later change may rely on bits that this bitmap write lacks.
     const trusted = this.image();
     const image = this.contentsLost ? distrustful(trusted) : trusted;
     const bytes = encodeSuperblock09({ ...image, flags: withGeneration(image) });

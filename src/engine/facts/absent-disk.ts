@@ -25,11 +25,11 @@ export function mayHaveBecomeUpToDate(peer: PeerDeviceChange): boolean {
   return needsUuidBeforePeerLeaves(peerDevice.device);
 }
 
-/** An Outdated disk becomes UpToDate beside an equal one without asking, and its report of that may be lost with the connection. */
+/** An Outdated peer becomes UpToDate by itself beside an UpToDate disk with its UUID, and that P_STATE may be lost with the connection. */
 const mayBeRaisedBesideUs = (peer: PeerDevice): boolean =>
   peer.resource.usesQuorum && (hasThirdDisk(peer.device) || !isKnownToBeOlder(peer));
 
-/** The same holds for the initiator of a connect whose verdict we never got. */
+/** An Outdated peer may also have become UpToDate by a connect whose commit or abort never reached us. */
 export const mayBeRaisedByConnect = (peer: PeerDevice): boolean =>
   peer.resource.usesQuorum &&
   wantsBitmap(peer) &&

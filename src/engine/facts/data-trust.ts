@@ -29,7 +29,7 @@ export const peerSlotsOf = (device: Device): readonly PeerSlot09[] => device.bac
 
 export const isRealUuid = (uuid: bigint): boolean => uuid !== 0n && uuid !== UUID_JUST_CREATED;
 
-/** For a UUID that is 0 while there is none. */
+/** As `sameUuid`, but false while `recorded` is unset (0). */
 export const isSetTo = (recorded: bigint, uuid: bigint): boolean =>
   recorded !== 0n && sameUuid(recorded, uuid);
 

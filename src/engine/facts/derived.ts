@@ -32,7 +32,7 @@ export const isSuspendedByFencing = ({ links }: StateChange, side: Side): boolea
 export const hasUpToDatePeerDisk = ({ peerDevices }: Device): boolean =>
   peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate);
 
-/** Here or on a peer. */
+/** Our disk or a peer's is UpToDate. */
 export const hasUpToDateDisk = (device: Device): boolean =>
   device.now.disk === DiskState.UpToDate || hasUpToDatePeerDisk(device);
 
@@ -46,7 +46,7 @@ export function hasAccessibleData(node: DeviceChange, side: Side): boolean {
 
 export const isPrimaryWithoutData = (change: StateChange, node: DeviceChange, side: Side): boolean =>
   change[side].role === Role.Primary && !hasAccessibleData(node, side);
-/** On any volume. */
+/** We are Primary, and some volume has no access to UpToDate data. */
 export const primaryLacksData = (change: StateChange, side: Side): boolean =>
   change.devices.some((node) => isPrimaryWithoutData(change, node, side));
 

@@ -34,8 +34,8 @@ export const isAboutToLeaveBehind = (device: Device): boolean =>
   );
 
 /**
- * An absent node may still be a diskless Primary on our current UUID. It would make every disk UpToDate that leaves us as Outdated with that
- * UUID, so the next one has to come first.
+ * A new current UUID has to be created before a peer may leave as Outdated. An absent node may still be a diskless Primary that exposes
+ * our current UUID, and would make that peer UpToDate again.
  */
 export function needsUuidBeforePeerLeaves(device: Device): boolean {
   const { newUuid, peerDevices } = device;

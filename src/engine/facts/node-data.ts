@@ -120,7 +120,7 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
 export const isAbsentAndInSync = ({ device, now, slot, bitmapSlot }: PeerDevice): boolean =>
   now.repl === ReplicationState.Off && bitmapSlot >= 0 && hasOwnData(device) && slot?.bitmapUuid === 0n;
 
-// --- without one, from the peers' reports
+// --- without an UpToDate disk of our own: from the peers' UUIDs
 
 /** Only a connected peer is UpToDate. It stores the data and the UUIDs of a Primary that has no data of its own. */
 export const servesData = ({ now }: PeerDevice): boolean => now.pdsk === DiskState.UpToDate;

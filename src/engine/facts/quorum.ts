@@ -80,7 +80,7 @@ function countConnected(counts: QuorumCounts, peer: QuorumPeer, hasDisk: boolean
   }
 }
 
-/** A peer without a stored vote that has started without its disk does not know whether that disk alone has the last writes. */
+/** A peer that started without its disk and has no stored vote must not give quorum: that disk alone may have the last writes. */
 function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): boolean {
   if (quorumNow || peer.pdsk !== DiskState.Diskless || peer.intentionalDiskless || !peer.knowsNoUuid)
     return false;
@@ -91,7 +91,7 @@ function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): bool
   );
 }
 
-/** Engine.md 3.1. */
+/** Counts the nodes by disk state and reachability (engine.md 3.1). */
 function countVoters(input: QuorumInput): QuorumCounts {
   const counts = emptyCounts();
   const hasDisk = input.disk > DiskState.Attaching;
@@ -106,7 +106,7 @@ function countVoters(input: QuorumInput): QuorumCounts {
     else if (votesBlindly(input, peer)) counts.unknown++;
     else countConnected(counts, peer, hasDisk);
   }
-  // The stored vote of such a peer is compared only with disks, so it may be for one that is missing.
+  // A peer below UpToDate gives a diskless node no quorum while a disk is missing: its stored vote may be for that disk.
   const isSilent = ({ connected, allowRemoteRead, pdsk }: QuorumPeer): boolean =>
     connected && allowRemoteRead && pdsk > DiskState.Diskless && pdsk !== DiskState.UpToDate;
   const silent = hasDisk || input.quorumNow || counts.unknown === 0 ? 0 : input.peers.filter(isSilent).length;
@@ -126,7 +126,7 @@ function mayHaveTiebreaker({ peers }: QuorumInput, absent: number, visible: numb
   );
 }
 
-/** Engine.md 3.2. */
+/** Decides from the counts whether this node has quorum (engine.md 3.2). */
 export function decideQuorum(input: QuorumInput): QuorumDecision {
   const counts = countVoters(input);
   const visible = counts.upToDate + counts.present;

@@ -13,7 +13,7 @@ const VOTE_IS_GONE = nodeBit(63);
 export function withKeptVote(peer: PeerDevice, weak: NodeMask): NodeMask {
   const { device, resource, peerNodeId } = peer;
   const isTiebreaker = device.options.intentionalDiskless && resource.usesQuorum;
-  // Connected disks take part in the connect, and then count that node as a voter again.
+  // Only absent disks matter: connected ones take part in the connect, and then count the returning peer as a voter again.
   const absent = device.peerDevices
     .filter(wantsBitmap)
     .filter(({ now }) => now.repl === ReplicationState.Off);

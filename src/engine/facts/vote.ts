@@ -18,7 +18,7 @@ export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
 
 const servesVotedData = (peer: PeerDevice): boolean => servesData(peer) && knowsVote(peer);
 
-/** A diskless node reports no earlier UUIDs, but an UpToDate disk with the same current UUID does. */
+/** The peer's UUIDs include the voted one. A diskless peer sends no history, so an UpToDate disk with its current UUID stands in. */
 const hasUuidThatKnowsVote = (peer: PeerDevice): boolean =>
   knowsVote(peer) ||
   peer.device.peerDevices.some((one) => servesVotedData(one) && sameUuid(one.peerUuid, peer.peerUuid));
@@ -63,8 +63,8 @@ export function uuidToVoteFor(device: Device): bigint {
 }
 
 /**
- * Besides ours, a peer's and a missing one there is a fourth disk. It can resync that peer to older data, and the peer then has our vote
- * already. So it is not enough that the peer is Inconsistent, or that our exposed UUID outdates it.
+ * The volume has four or more disks. While one is missing, a peer that we have accepted could be resynced to older data by the fourth, and
+ * keep our vote. So it is not enough that the peer is Inconsistent, or that our exposed UUID outdates it.
  */
 const hasFourthDisk = ({ options, peerDevices }: Device): boolean =>
   !options.intentionalDiskless && peerDevices.filter(wantsBitmap).length > 2;
@@ -86,15 +86,15 @@ function mayGetOlderData(peer: PeerDevice): boolean {
   );
 }
 
-/** We are new, and the connecting peer had quorum until it counted us. */
+/** We have no stored vote yet, and the connecting peer lost quorum only because our disk was added as a voter. */
 const lostQuorumToUs = (peer: PeerDevice): boolean =>
   peer.device.vote.uuid === 0n &&
   peer.now.repl === ReplicationState.Off &&
   peerSays(peer, UUID_FLAG.HAD_QUORUM);
 
 /**
- * Whether to refuse a peer that connects, or whose disk becomes better. A peer with quorum is accepted: an operator has forced it, or others have voted. A
- * node without data or vote may have been part of the last majority, so it waits until it has seen every disk, then takes the newest.
+ * Whether to refuse a peer that connects or reports a better disk. One with quorum is accepted: it was forced, or others have voted.
+ * Without data or a stored vote we may have been in the last majority, so we wait until we have seen every disk, then accept the newest.
  */
 export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: Role): boolean {
   const { device, resource, session } = peer;
@@ -102,11 +102,11 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   if (!resource.usesQuorum || resource.isPrimary) return false;
   // A diskless Primary can make an Outdated disk UpToDate, which then has our vote already.
   const lowestOfDisk = mayGetOlderData(peer) ? DiskState.Inconsistent : DiskState.Outdated;
-  // A Primary needs no promotion: it goes on with our vote the moment it has a disk, its own or a peer's. Only a disk of ours makes it yield.
+  // A suspended Primary resumes with our vote as soon as it reaches any disk. Only a disk of ours can make it step down.
   const mayResume = peerRole === Role.Primary && !options.intentionalDiskless;
   const lowest = options.intentionalDiskless ? DiskState.Consistent : lowestOfDisk;
-  // The quorum of a connected peer may rest on our own vote, unless a node has been promoted with it. That of a disk which is not UpToDate
-  // may rest on a diskless node that exposes newer data, and would outlast that node with our help.
+  // A peer's quorum is no evidence if it may rest on our own vote (it is connected, and no node was promoted), or if its disk is not
+  // UpToDate: that quorum may come from a diskless node with newer data, and our vote would keep it after that node is gone.
   const needsNoVote = peer.now.repl === ReplicationState.Off || peerDevices.some(isWorkingPrimary);
   const isVouchedFor =
     session.peerQuorate && (peerRole === Role.Primary || (peerDisk === DiskState.UpToDate && needsNoVote));
@@ -127,8 +127,8 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
 }
 
 /**
- * The peer lacks the UUID of our vote, and the Primary of that UUID is gone. It connected before we voted, has lost its sync source, or is
- * an old Primary that we accepted while we had a disk. One that knows that it is behind can stay beside a disk with that UUID.
+ * Whether to drop a connected peer that lacks the voted UUID, once that UUID's Primary is gone. It connected before we voted, lost its
+ * sync source, or is an old Primary. A peer that itself reports Outdated or Inconsistent may stay beside a disk with that UUID.
  */
 export const holdsStaleVote = (peer: PeerDevice): boolean =>
   peer.now.repl > ReplicationState.Off &&
@@ -155,7 +155,7 @@ export function joinsNeighbour(peer: PeerDevice): boolean {
   return isAbsent && ends.includes(peerNodeId) && !ends.includes(resource.nodeId);
 }
 
-/** An absent disk whose link is up may become UpToDate before our disk has stored that it is a voter again, or after our disk has failed. */
+/** Our meta-data may wrongly list a peer as no voter: its link is up, so it may become UpToDate before we can store that. */
 export function doubtsAbsence({ backing, now, options, peerDevices, vote }: Device): boolean {
   const disks = peerDevices.filter(wantsBitmap);
   if (backing === undefined || now.disk < DiskState.Inconsistent)

@@ -15,7 +15,7 @@ const bothLetQuorumDecide = ({ peerDevice, peer }: View): boolean =>
 /** A kernel module lets quorum decide only between stable nodes with equal bitmap UUIDs, and does not try again. */
 export const waitsForQuorum = (view: View): boolean => !view.attach && bothLetQuorumDecide(view);
 
-/** With a quorum below the majority both sides may have written, and an Outdated disk proves nothing. A kernel module looks at no disk. */
+/** A side wins by quorum. Between udrbd nodes that need a majority it must also be UpToDate; a kernel module ignores the disk state. */
 function serves({ peerDevice: { resource, device }, peer }: View, quorum: boolean, disk: DiskState): boolean {
   const disks = device.peerDevices.filter(wantsBitmap).length + 1;
   const needsDisk = isExclusive(resource.options.quorum, disks) && has(peer, OWN_UUID_FLAGS);
@@ -39,20 +39,20 @@ export function hasStableLoser(view: View): boolean {
   return losers.length > 0 && (losers.every((node) => has(node, UUID_FLAG.STABLE)) || sharesPrimary(view));
 }
 
-/** Both are connected to the same Primary. It has accepted a disk that has diverged, since it had no disk to compare with. */
+/** Both sides of the split brain are connected to the same Primary, which accepted them while it had no disk to compare UUIDs with. */
 export function sharesPrimary({ peerDevice: { device, resource, uuids }, self, peer }: View): boolean {
   const primaries = authoritativeNodes(committedState(resource), committedDevice(device), 'old');
   return ((self.flags | peer.flags) & UUID_FLAG.STABLE) === 0n && uuids?.nodeMask === primaries;
 }
 
-/** Neither side serves, and a third disk can give quorum to one. */
+/** Neither side of the split brain wins by quorum yet, but a third disk can give quorum to one. */
 export const isDecidedLater = (view: View): boolean =>
   waitsForQuorum(view) &&
   !weServe(view) &&
   !peerServes(view) &&
   view.peerDevice.device.peerDevices.filter(wantsBitmap).length > 1;
 
-/** A working Primary attaches its disk, and has accepted an Outdated one meanwhile. If that has diverged, the other disks resync it. */
+/** A Primary with quorum attaches its disk beside an Outdated peer. If that peer's data have diverged, the other disks resync it. */
 export function attachesBesideLoser(view: View): boolean {
   const { resource, device, session } = view.peerDevice;
   if (!view.attach || !bothLetQuorumDecide(view)) return false;

@@ -21,7 +21,7 @@ import {
 export interface ComparedNode {
   readonly nodeId: number;
   readonly current: bigint;
-  /** By node id. */
+  /** The bitmap UUIDs, by node id. */
   readonly bitmap: readonly bigint[];
   readonly history: readonly bigint[];
   readonly flags: bigint;
@@ -126,7 +126,7 @@ function compareDifferent(comparison: Comparison): Decision {
     hasLeftAt(peer, self);
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }
-/** The other node has had this node's bitmap UUID for it, so their data are related. A kernel module compares only the history UUIDs. */
+/** The bitmap UUID of `node` for `other` is in the history of `other`: related data. A kernel module compares only the two histories. */
 function hasLeftAt(node: ComparedNode, other: ComparedNode): boolean {
   const uuid = bitmapUuidFor(node, other);
   const isReal = readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, UUID_JUST_CREATED);

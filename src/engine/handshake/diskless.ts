@@ -69,7 +69,7 @@ export function disklessHandshake(
   logLine(peerDevice, 'error', 'Current UUID of peer does not match my exposed UUID.');
   noteVolumeRefusal(peerDevice, 'not-exposed-data');
   if (isOutvoted(peerDevice)) yieldToNewerData(peerDevice);
-  // Our own disk may know that UUID when it is attached again, and so may a disk that we have not met. Without quorum, our disks may yet be resynced.
+  // Retry if our detached disk, or a disk not met yet, may know the peer's UUID; or without quorum, as our disks may yet be resynced.
   const hasMetAll = device.peerDevices.every((other) => !wantsBitmap(other) || other.uuids !== undefined);
   return device.options.intentionalDiskless && hasMetAll && device.now.haveQuorum ? 'disconnect' : 'retry';
 }

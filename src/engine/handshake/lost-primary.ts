@@ -52,11 +52,11 @@ export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void 
   };
 }
 
-/** A disk has joined the write stream after a write that has no peer ack. It may have our position, and lack that write. */
+/** A disk joined the lost Primary after a write that has no peer ack: it may report the same dagtag as we do, yet lack that write. */
 const mayHaveBeenSkipped = ({ io }: Connection): boolean =>
   (io.unacked.first()?.dagtag ?? Infinity) < io.lastJoin;
 
-/** *In commit.* */
+/** *In commit.* Once either disk is lost, equal dagtags no longer show that this peer has the lost Primary's writes. */
 export function noteFailedDisk(node: DeviceChange, { peerDevice, new: now }: PeerDeviceChange): void {
   if (bothHaveDisks(node.new.disk, now.pdsk)) return;
   for (const { lostPrimary } of peerDevice.resource.connections)

@@ -2,7 +2,7 @@
 export type Strategy =
   | { readonly kind: 'no-sync' }
   | { readonly kind: 'source' | 'target'; readonly how: SyncHow }
-  /** Take over the bitmap towards node `node` (source), or let the source's bitmap stand alone (target). */
+  /** The source copies its bitmap slot for third node `node`, and the target gets the out-of-sync bits from the source. */
   | { readonly kind: 'source'; readonly how: 'copy-other-bitmap'; readonly node: number }
   | { readonly kind: 'target'; readonly how: 'clear-bitmap'; readonly node: number }
   | { readonly kind: 'split-brain-auto-recover' }

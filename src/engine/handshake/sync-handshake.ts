@@ -111,7 +111,7 @@ export function strategyWhileConnected(peerDevice: PeerDevice): Strategy | undef
   return gaveUp ? target('use-bitmap') : strategy;
 }
 
-/** The former sync target is Primary by now, and would refuse to become one again. The remaining bits are resynced from it once connected. */
+/** Who missed the end of the last resync. Ignored if the former target is Primary by now: the remaining bits are resynced from it later. */
 function missedEnd({ peerDevice, peer, peerRole, peerDisk, ownDiskAsSeen }: View): 'we' | 'peer' | undefined {
   const { session, resource } = peerDevice;
   const [role, disk, sourceRole] =
@@ -164,7 +164,7 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   if (usesQuorum && isFormer(self, peer) && isFormer(peer, self)) return true;
   const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
   if (bothSay(UUID_FLAG.STABLE)) return bothSay(UUID_FLAG.INCONSISTENT);
-  // Their Primary has not resolved it.
+  // Their common Primary has not resolved the split brain, so quorum decides now.
   if (isSplitBrain(strategy) && sharesPrimary(view) && sideByQuorum(view) !== 'undecided') return false;
   return isSaid(UUID_FLAG.INCONSISTENT) || (usesQuorum && isSplitBrain(strategy));
 }
@@ -193,7 +193,7 @@ function wouldClearItsBits(
 ): boolean {
   if (peerBits === 0 || peerDevice.data.wantsPeersBits || rule === 'just-created-both') return false;
   if (ownDisk < DiskState.Outdated || peerDisk < DiskState.Outdated) return false;
-  // Two disks that are attached at the same moment are compared outside a handshake, where that flag is not sent.
+  // Two disks that are attached at the same moment are compared outside a handshake, where KEEPS_BITS is not sent.
   const keepsBits = peerDevice.inHandshake ? UUID_FLAG.KEEPS_BITS : OWN_UUID_FLAGS;
   return (peer.flags & keepsBits) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
 }

@@ -34,7 +34,7 @@ export interface Actions {
   handshakeCommitted(connection: Connection): void;
 
   // --- requests that wait
-  /** What the waiting requests waited for may be over. */
+  /** Retries the device's waiting application requests. */
   requestsMayGoOn(device: Device): void;
   newCurrentUuidSettled(device: Device): void;
   /** The UUID that this node uses, or has stored, may have changed. */

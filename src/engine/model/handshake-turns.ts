@@ -38,7 +38,7 @@ export class HandshakeTurn {
     this.peer.running.add(this);
     this.onBegin();
   }
-  /** The connection is made or given up. A turn that is still queued gets its `onBegin`, which finds that it is no longer wanted. */
+  /** The connection is made or given up. A handshake that is still queued gets its `onBegin`, which then has nothing to do. */
   end(): void {
     this.begin();
     if (this.peer.running.delete(this)) this.peer.onTurnEnded();

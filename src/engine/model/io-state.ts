@@ -74,7 +74,7 @@ export class ConnectionIo {
   readonly epochs: ReceiveEpoch[] = [];
   /** Writes received and not peer-acked, oldest first. */
   readonly unacked = new Fifo<PeerWrite>();
-  /** The position of the last of them that has set its bits before its peer ack, since the activity log was full. */
+  /** The dagtag of the last received write that was set out of sync before its peer ack, because the activity log was full. */
   releasedUpTo = 0;
   /** The position at which another disk last joined the peer's write stream (`markJoin`). */
   lastJoin = 0;
@@ -152,7 +152,7 @@ export class DeviceIo {
   cachedMark = 0;
   /** Completed writes are on no reachable disk, so the next flush fails. `unless-found`: a disk that returns may have them. */
   flushFails: 'unless-found' | 'once' | undefined;
-  /** `OpenedBy.flushFails` of an opener from before a restart. It is not known which, so it holds for all until a flush has failed. */
+  /** Before a restart, some opener had yet to see a failed flush. It is not known which, so the next flush of any opener fails. */
   flushErrorOwed = false;
   /** The latest attempt of each retained write, oldest first, and how many at the end are to be resent (retained-data.ts). */
   readonly retained: WriteRequest[] = [];
@@ -261,7 +261,7 @@ export interface ReceiveEpoch {
   barrier: number | undefined;
   /** Write packets received. */
   size: number;
-  /** Of these, not finished. */
+  /** Writes of the epoch that have not finished. */
   active: number;
   /** The disks are being flushed for this epoch. */
   flushing: boolean;
@@ -277,7 +277,7 @@ export interface PeerWrite extends SectorRange {
   readonly dagtag: number;
   readonly finished: boolean;
   readonly holdsExtents: boolean;
-  /** Its bits are set until its peer ack clears them. A write that failed, or went to a former disk, may get no peer ack. */
+  /** The write is out of sync until its peer ack. One that failed, or went to a disk since detached, may get no peer ack. */
   readonly isReleasedEarly: boolean;
   retryAfterConflict(): void;
   cancel(): void;

@@ -377,7 +377,7 @@ export interface PeerData {
 }
 
 export interface ResyncDecision {
-  /** An Inconsistent disk may have had blocks of a UUID that we do not know. */
+  /** The peer's disk state at the decision. An Inconsistent disk may have had blocks of a UUID that we do not know. */
   readonly peerDisk: DiskState;
   /** The peer's disk has no former UUID: it may be a new one. */
   readonly wasBlank: boolean;

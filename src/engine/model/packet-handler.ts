@@ -17,7 +17,7 @@ import { whenState } from './waiters';
  */
 export type HandlerResult = 'ok' | 'again' | 'handled-drop' | PeerFault;
 
-/** The reader stands at the packet: `reader.packet()` decodes it, `reader.view` and `payload()` show its bytes. */
+/** Handles the reader's current packet: `reader.packet()` decodes it, `reader.view` and `payload()` show its bytes. */
 export type ConnectionHandler = (connection: Connection, reader: PacketReader) => HandlerResult;
 export type VolumeHandler = (peerDevice: PeerDevice, reader: PacketReader) => HandlerResult;
 

@@ -17,7 +17,7 @@ import {
 import { type HandshakeTurn } from './handshake-turns';
 import { type HeldStream } from './held-stream';
 
-/** Where the life of the streams stands (engine.md 5.1-5.3). */
+/** The phase of a connection's two TCP streams (engine.md 5.1-5.3). */
 export type LinkPhase =
   | 'down'
   | 'establishing'
@@ -28,7 +28,7 @@ export type LinkPhase =
   /** The streams are being closed, and the peer's requests cleaned up (engine.md 6.1). */
   | 'cleanup';
 
-/** What the link tells the receiver; set once per life of the streams. */
+/** The events of the two streams, for connection/receiver.ts; set anew for each pair of streams. */
 export interface LinkEvents {
   /** Sending is possible; nothing was read yet. */
   onAdopted(): void;
@@ -75,7 +75,7 @@ export class PeerLink {
   peerIntegrityAlg = '';
 
   // keep-alive, engine.md 6.3
-  /** The one ping in flight: a kernel may answer two with one P_PING_ACK. It answers the first so many `pingWaiters`. */
+  /** One ping at a time: a kernel module may answer two with one P_PING_ACK. The ack releases the first `waiters` of `pingWaiters`. */
   pingInFlight: { readonly sentAt: number; readonly waiters: number } | undefined;
   /** Scheduler time at which the last answered ping was sent. The peer still had this connection then. */
   answeredPingSentAt = -Infinity;
@@ -85,7 +85,7 @@ export class PeerLink {
   /** Scheduler time by which something must come on the control stream. */
   controlDeadline = 0;
 
-  /** The reader stands at a data packet whose handler wants to see it again. */
+  /** The current data packet is handled again when reading resumes. */
   private retryPacket = false;
 
   /** Incremented for each attempt to connect, so that work planned for an earlier attempt can be ignored. */

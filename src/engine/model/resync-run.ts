@@ -94,7 +94,7 @@ export type ResyncRun = SourceRun | TargetRun;
 
 /** What `status` and the log show of a resync on both sides. */
 abstract class CountedRun {
-  /** Blocks. */
+  /** Blocks that could not be resynced. */
   failed = 0;
   sameChecksum = 0;
   readonly startTime = this.now;

@@ -38,7 +38,7 @@ export class Session {
   missedEnd: 'we' | 'peer' | undefined;
   /** The peer is diskless, and has replaced our current UUID with a newer one: the connect outdates our disk. */
   hasLeftUsBehind = false;
-  /** One side has storage that the other did not know of, and that has to be resynced. */
+  /** The device has grown on one side: the new storage is resynced once the connect commits. */
   newStorageAtConnect = false;
   /** Whether writes go to an Inconsistent disk: ours to the peer's, and the peer's to ours (`resync-without-replication`). */
   replicationNext = true;
@@ -71,7 +71,7 @@ export class Session {
 
   // --- comparisons while connected
   attachAnswer: AttachAnswer | undefined;
-  /** Our position in the write stream when the peer last reported a disk again. Earlier writes were refused by the former one. */
+  /** Our dagtag when the peer last attached a disk. A P_NEG_ACK for an earlier write concerns its previous disk. */
   attachedAt = -1;
   /** The peer's next P_STATE makes us compare UUIDs. */
   considerResync = false;

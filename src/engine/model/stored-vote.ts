@@ -9,9 +9,9 @@ export class StoredVote {
   private stored: bigint;
   private waiters: (() => void)[] = [];
   isStoring = false;
-  /** Nodes whose disks have been seen since the UUID was set, and did not know it the last time. */
+  /** Nodes whose disks did not have the voted UUID, as a current or former one, when we last saw them. */
   unknownTo: NodeMask = NO_NODES;
-  /** Nodes seen since the last disk that may have had the UUID: it may have resynced any other, and then been replaced. */
+  /** Nodes seen after the last disk that may have had the voted UUID. That disk may have resynced any other before it was replaced. */
   seenSince: NodeMask = NO_NODES;
 
   constructor(
@@ -40,7 +40,7 @@ export class StoredVote {
     if (this.isStoring) this.waiters.push(stored);
   }
 
-  /** A blank disk looks the same after it was resynced and replaced again, so two of them cannot both count from memory. */
+  /** Records whether a disk may have the voted UUID. A blank one may have been resynced and replaced again since we last saw it. */
   noteSeen(node: number, mayKnowIt: boolean, mayBeNew: boolean): void {
     const lackedIt = mayBeNew ? this.unknownTo & this.seenSince : this.unknownTo;
     if (!mayKnowIt && !hasNode(lackedIt, node)) this.seenSince = NO_NODES;

@@ -6,7 +6,7 @@ export class TransactionState {
   open = false;
   /** Volumes whose disks the open transaction has made UpToDate on evidence (raise-disk.ts). */
   readonly raised = new Set<number>();
-  /** Each looks at the state after a committed change, until its `check` returns true. */
+  /** Callbacks that run after each state change, until their `check` returns true. */
   readonly waiters = new Set<{ readonly check: () => boolean }>();
   readonly wakeTask = new SingleTask();
   /** Work that follows a commit, in strict order (engine.md 2.7). */

@@ -8,7 +8,7 @@ import { changedField, type ChangeWord, inReceiversView } from './change-words';
 import { type Connection, type Device, type Resource } from './objects';
 import { handshakeOutcome } from './session';
 
-/** What the nodes of a transaction know together (engine.md 7.2 step 5). */
+/** The combined replies to a two-phase commit: reachable nodes, Primaries and weak nodes (engine.md 7.2 step 5). */
 export type ClusterOutcome = ReturnType<typeof emptyOutcome>;
 export const emptyOutcome = (reachable: NodeMask) => ({
   reachable,
@@ -109,7 +109,7 @@ export interface ClusterChange {
   readonly volume: number;
   readonly target?: Connection;
   edit(phase: ChangePhase, outcome: ClusterOutcome | undefined): void;
-  /** Looked at after the edit, while `next` is valid. */
+  /** Mask and value for the PREPARE packet. Called after the edit, while `next` is valid. */
   word(): ChangeWord;
   /** Asked after all nodes have agreed: why this node would still have no quorum afterwards, if so. */
   readonly whyNoQuorum?: (outcome: ClusterOutcome) => string | undefined;
@@ -145,7 +145,7 @@ export class RemoteTransaction {
     readonly resource: Resource,
     readonly packet: Prepare,
     parent: Connection,
-    /** The direct, concerned connection to the initiator; undefined: far away. */
+    /** Our connection to the initiator; undefined if we have none, or the change does not concern it. */
     readonly affected: Connection | undefined,
     /** Set for a resize; `packet` then changes no state. */
     readonly resize?: PrepareResize,

@@ -21,7 +21,6 @@ export const NO_DATA = new Uint8Array(0);
  */
 type WriteStage = 'open' | 'restarts' | 'postponed' | 'completed';
 
-/** What happens to requests: admit-write.ts. */
 export interface WriteFlow {
   extentsActive(request: WriteRequest, error: ErrnoCode): void;
   localDone(request: WriteRequest, error: ErrnoCode): void;
@@ -79,7 +78,6 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   get localOk(): boolean {
     return this.onOwnDisk === 'written';
   }
-  /** No stage follows the end of an attempt. */
   enter(stage: Exclude<WriteStage, 'open'>): void {
     if (this.completed) throw new Error(`a write that is ${this.stage} cannot enter the stage '${stage}'`);
     this.stage = stage;

@@ -51,7 +51,7 @@ function takeReport({ device, peerNodeId }: PeerDevice, { currentUuid, flags }: 
 }
 const namesItsSource = (flags: bigint): boolean => (flags & UUID_FLAG.SYNC_TARGET) !== 0n;
 
-/** Part of every commit. */
+/** Part of every commit: once both disks have been compared, the peer's reported UUID becomes the basis. */
 export function noteCompared(node: DeviceChange, { peerDevice, old, new: now }: PeerDeviceChange): void {
   if (areCompared(node.old.disk, old) || !areCompared(node.new.disk, now)) return;
   if (peerDevice.uuids !== undefined) takeReport(peerDevice, peerDevice.uuids);

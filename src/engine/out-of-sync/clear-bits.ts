@@ -68,7 +68,7 @@ export function clearByReport(
   );
   return without(range, released).reduce((cleared, part) => cleared + clear(part), 0);
 }
-/** Until their peer ack only their bits say that a node may lack them: their extents have left the activity log. */
+/** Some writes left the activity log before their peer ack, so only their out-of-sync bits record that a node may lack them. */
 const hasReleasedWrites = ({ io }: Connection): boolean =>
   (io.unacked.first()?.dagtag ?? Infinity) <= io.releasedUpTo;
 
@@ -81,7 +81,7 @@ export function clearByUuids(reporter: PeerDevice, node: number): void {
     noteCaughtUp(reporter.device, node);
 }
 
-// --- the UUIDs say so
+// --- the UUIDs show what a node lacks
 
 export function clearSlot({ backing }: Device, slot: number): void {
   backing?.bitmap.clearAll(slot);

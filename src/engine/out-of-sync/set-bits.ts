@@ -1,4 +1,4 @@
-/** P_OUT_OF_SYNC: a peer has something that it did not send us, or we have something that it does not know of (wire-protocol.md 10.6). */
+/** Sends and receives P_OUT_OF_SYNC, which sets out-of-sync bits on a peer without sending the data (wire-protocol.md 10.6). */
 import { ReplicationState, Role } from '../../control/contract/states';
 import { type BitRange, type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type BackingDevice } from '../disk/backing-device';

@@ -30,7 +30,7 @@ export function stillTrue(
     .flatMap((part) => without(part, replaced));
 }
 
-/** UUIDs say nothing of single blocks: ours and the reporter's must both be true of the whole disk. */
+/** Whether the reporter's UUIDs may clear our whole slot for `node`: neither its disk nor ours may have blocks that no UUID shows. */
 export function uuidsAreTrue(reporter: PeerDevice, node: number): boolean {
   if (hasOwnWrites(reporter) || takesUsForDifferent(reporter)) return false;
   if (isHalfSynced(reporter) || isAttaching(reporter)) return false;
@@ -48,7 +48,7 @@ const haveParted = (third: PeerDevice, reporter: PeerDevice): boolean =>
 /** For a range, other UUIDs matter only if the third node is our source: a target's UUID differs, but its resynced blocks are equal. */
 const isSourceAhead = (third: PeerDevice, reporter: PeerDevice): boolean =>
   isSyncTarget(third.now.repl) && haveParted(third, reporter);
-/** The reporter considers both equal by their current UUID or the third node's own report, which is exactly what we doubt. */
+/** No report clears our bits for a node that has refused their resync, or is absent and may lack a lost Primary's writes. */
 const isForBothToSettle = ({ data, session, now }: PeerDevice): boolean =>
   session.isResyncRefused || (data.hasWritesInDoubt && now.repl === ReplicationState.Off);
 

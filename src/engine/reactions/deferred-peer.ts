@@ -58,7 +58,7 @@ export function deferPeerDevices(change: StateChange): void {
     if (skipped !== undefined) others.push(...node.peers.filter((peer) => peer !== skipped));
   }
   for (const node of change.devices) {
-    // To all peers at first: the steps for one of them may send our state to the others, who judge it by our UUIDs.
+    // UUIDs go to all peers first: the steps for one peer may send our state to the others, who interpret it by our UUIDs.
     for (const peer of node.peers) if (sendsUuidsFirst(change, node, peer)) tellUuids(peer, 0n);
     for (const peer of node.peers) deferPeerDevice(change, node, peer, others.includes(peer));
   }
@@ -144,7 +144,7 @@ const isInSync = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new
 const resyncFinished = (peer: PeerDeviceChange): boolean =>
   isSyncTarget(peer.old.repl) && peer.new.repl === Established;
 
-/** Step 4a. */
+/** Step 4a: whether the peer needs our UUIDs before our new state. */
 function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   if (peer.new.repl <= Off) return false;
   // All peers learn that we have the source's UUID now.
@@ -157,7 +157,7 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
   return isStable(change, node, 'old') !== isStable(change, node, 'new');
 }
 
-/** Step 4g. */
+/** Step 4g: whether the change is sent to the peer as P_STATE. */
 function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   const from = peer.old.repl;
   const to = peer.new.repl;
@@ -177,7 +177,7 @@ function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceCha
 const anyPause = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
   peer[side].resyncSuspUser || peer[side].resyncSuspPeer || combinedDependency(peer[side], node[side]);
 
-/** Steps 4h (first half) and 4j. */
+/** Steps 4h (first half) and 4j: a resync has begun, paused or ended, which may affect others by `resync-after`. */
 function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
   const stopped = ceases((side) => isRunningSync(peer[side].repl) || isVerify(peer[side].repl));
   if (stopped) resyncStopped(peer.peerDevice);
@@ -186,7 +186,7 @@ function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
   if (stopped || pausesChanged || syncsChanged) reconsiderResyncAfter(node.device);
 }
 
-/** Step 4k. */
+/** Step 4k: after a resync or verify, writes the bitmap and sends our state. */
 function tellEndOfSync(node: DeviceChange, peer: PeerDeviceChange): void {
   const from = peer.old.repl;
   const to = peer.new.repl;
@@ -200,7 +200,7 @@ export function sendStateToAll({ peers }: DeviceChange): void {
   for (const peer of peers.filter(isConnected)) sendState(peer.peerDevice);
 }
 
-/** Step 4m. */
+/** Step 4m: whether to offer the peer a resync, because we have become stable or have finished our own. */
 function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
   if (!isStable(change, node, 'new')) return false;
   const wasTarget = node.peers.some((other) => isSyncTarget(other.old.repl));
@@ -222,7 +222,7 @@ function wasPassedBy(peer: PeerDeviceChange): boolean {
   return !sameUuid(uuids.currentUuid, currentUuidOf(device));
 }
 
-/** Step 4n, without the relabelling of engine.md 4.5. */
+/** Step 4n: creates the needed current UUID when a disk is lost, without the relabelling of engine.md 4.5. */
 function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): void {
   const { device } = node;
   if (!device.newUuid.isNeeded) return;
@@ -237,7 +237,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
     (peer.old.pdsk === UpToDate || peer.old.pdsk === Detaching) &&
     (peer.new.pdsk === Detaching || peer.new.pdsk === Diskless) &&
     (hasWritesInLog(device.resource) || hasRefusedWrites(peer.peerDevice));
-  // With our UUID the disk would be a voter again as soon as we are Secondary. After a reload it has to return without a resync.
+  // With our current UUID, a peer that left Outdated would vote again once we are Secondary. A reload must cause no resync.
   const leftOutdated =
     change.tag !== 'reload' &&
     goesTo(peer, 'repl', Off) &&
@@ -246,7 +246,7 @@ function rotateAfterDiskLoss(change: StateChange, node: DeviceChange, peer: Peer
   if (peerFailed || ownFailed || peerLeft || leftOutdated) createNeededUuid(device);
 }
 
-/** Step 4o. */
+/** Step 4o: starts the verify or resync. */
 function startRunning(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   if (goesTo(peer, 'repl', ReplicationState.VerifyS)) startVerify(peerDevice);

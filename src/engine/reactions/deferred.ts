@@ -32,7 +32,7 @@ export function runDeferred(change: StateChange): void {
   scheduleReturn(change);
 }
 
-/** Step 6. */
+/** Step 6: starts connecting, resumes I/O after fencing, and calls `unfence-peer`. */
 function deferLink(change: StateChange, link: LinkChange): void {
   const { connection } = link;
   if (goes(link, 'cstate', ConnectionState.StandAlone, ConnectionState.Unconnected))
@@ -53,7 +53,7 @@ function peerBecameUpToDate(change: StateChange, link: LinkChange): boolean {
   );
 }
 
-/** Step 7. */
+/** Step 7: asks the cluster whether our Consistent disk may be UpToDate again, or a Primary that has regained data may resume. */
 function scheduleReturn(change: StateChange): void {
   const { resource } = change;
   const healed = change.new.role === Role.Primary && ceases((side) => primaryLacksData(change, side));

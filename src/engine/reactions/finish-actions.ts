@@ -75,7 +75,7 @@ function finishRolesAndDisks(change: StateChange, node: DeviceChange): void {
   if (changed) reconsiderActivityLog(node.device);
 }
 
-/** Step 9. */
+/** Step 9: updates the exposed UUID, and keeps or withdraws a current UUID under which nothing was written. */
 function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   const { device } = node;
   if (becomes((side) => node[side].disk >= DiskState.Consistent) && device.backing)
@@ -95,7 +95,7 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
 const sharesCurrentUuid = (change: StateChange, { peers }: DeviceChange): boolean =>
   isPromotion(change) || peers.some((peer) => gainsPrimary(peer.link) || gainsDisk(peer));
 
-/** Step 12. */
+/** Step 12: once I/O fails, writes stop waiting for the peers to confirm a new current UUID. */
 function releaseRequests(change: StateChange): void {
   const { resource } = change;
   if (goesTo(change, 'failIo', true)) logLine(resource, 'info', 'Failing IOs');

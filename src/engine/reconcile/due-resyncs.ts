@@ -23,7 +23,7 @@ import { committedDevice, type DeviceChange, type PeerDeviceChange } from '../mo
 export interface DueResync {
   readonly peer: PeerDevice;
   readonly kind:
-    /** Both have the same current UUID, and the out-of-sync bits of both sides say what differs. */
+    /** Both nodes have the same current UUID, and their out-of-sync bits say which blocks to resync. */
     | 'bits-as-source'
     | 'bits-as-target'
     /** The same for a disk below UpToDate, even without bits: the end of that resync makes it UpToDate. */
@@ -60,7 +60,7 @@ export const dueResyncs = (device: Device): DueResync[] => [
     .map((peer) => ({ peer, kind: 'one-sided' as const, patience: PATIENCE_OF_CONSISTENT })),
 ];
 
-/** Under the other protocols the peer's state may wait in a buffer for minutes, and a kernel module does not report every state. */
+/** The peer still reports Established in our resync. Only for udrbd under protocol C: otherwise its P_STATE may be late, or never sent. */
 const isOneSided = (peer: PeerDevice): boolean =>
   (peer.now.repl === ReplicationState.SyncSource ||
     (peer.now.repl === ReplicationState.WFBitMapT && peer.session.peerBitmap.isAwaited)) &&
@@ -85,7 +85,7 @@ const hasOurUuid = (peer: PeerDevice): boolean =>
   peer.connection.capabilities.resyncsEqualUuids &&
   reportsUuid(peer, currentUuidOf(peer.device));
 
-/** The better disk is the source. Of two equal ones it is the Primary's, else the one that cannot lack writes, else that with the bits. */
+/** The better disk is the sync source. In equal states: the Primary, else the disk that cannot lack writes, else the one with the bits. */
 function sideInResync(peer: PeerDevice): 'source' | 'target' | undefined {
   if (outOfSyncBits(peer) === 0 || !hasOurUuid(peer)) return undefined;
   const { disk } = peer.device.now;

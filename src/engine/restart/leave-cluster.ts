@@ -229,7 +229,7 @@ function withVotes<Record extends ResourceRecord>(
   return { ...record, votes, snapshot: { ...record.snapshot, devices } };
 }
 
-/** The disk that we left had lost the tiebreaker, and keeps quorum alone. The tiebreaker does not know that, and would give us its vote. */
+/** The peer that we left had lost the tiebreaker, and keeps quorum alone. The tiebreaker does not know that, and would give us its vote. */
 const hasGivenUpQuorum = ({ devices, leftOut }: Resource): boolean =>
   devices.some(({ peerDevices }) =>
     peerDevices.some((peer) => !wantsBitmap(peer) && hasNode(leftOut, peer.peerNodeId)),

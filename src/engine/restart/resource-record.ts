@@ -44,7 +44,7 @@ export interface ResourceRecord {
   readonly leftDisks?: readonly number[];
   /** The peers' disks (node id/volume) that were attached anew while an earlier daemon tried to resume from this record. */
   readonly attachedAnew?: readonly string[];
-  /** That daemon took part in a peer's promotion, and got no verdict. */
+  /** An earlier daemon voted on a peer's promotion, and got neither commit nor abort. */
   readonly missedPromotion?: boolean;
 }
 

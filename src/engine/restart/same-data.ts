@@ -58,7 +58,7 @@ export class SameData {
   /** Why the data may have changed. */
   doubt: string | undefined;
   private seen: Resource | undefined;
-  /** The resource's count when it was first seen. */
+  /** `ResourceTwopc.missedPromotions` when this check began. */
   private missedPromotions = 0;
   /** For each minor whose users saw the data of the local disk. */
   private readonly attached = new Map<number, AttachedDisk>();
@@ -187,7 +187,7 @@ export class SameData {
   private mayLackUnflushed({ peerDevices }: Device): boolean {
     const isNew = (peer: PeerDevice): boolean =>
       this.attachedAnew.has(diskKey(peer)) ||
-      // It may have been resynced from such a disk.
+      // This peer may have been resynced from a disk that lost its cache.
       (peerDiskOf(this.before, peer) !== DiskState.UpToDate && peerMayLackWrites(peer));
     return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
   }

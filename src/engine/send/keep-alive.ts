@@ -54,7 +54,7 @@ export function onPingAck(connection: Connection): void {
   if (link.pingWaiters.length > 0) sendPing(connection);
   else expectPacketWithin(connection, pingInterval(connection));
 }
-/** The first `count` of them, or all when the connection is going down. */
+/** Calls the first `count` callbacks that wait for a P_PING_ACK, or all when the connection is going down. */
 export function releasePingWaiters({ link, resource }: Connection, count = Infinity): void {
   for (const run of link.pingWaiters.splice(0, count)) resource.soon(run);
 }

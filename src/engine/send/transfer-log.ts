@@ -36,8 +36,8 @@ export function adoptDagtag(resource: Resource, { peers }: Superblock09): void {
 }
 
 /**
- * A peer's disk joins our write stream, and may lack writes whose peer acks the other disks still await. We skip one position, so that
- * if we are lost, a disk that has the same position as that one knows of the join (handshake/lost-primary.ts).
+ * A peer's disk begins to get our writes, and may lack earlier ones that still await their peer ack. We skip one dagtag to announce that:
+ * if we are lost, the other disks then know that an equal dagtag does not prove equal data (handshake/lost-primary.ts).
  */
 export function markJoin(resource: Resource): void {
   if (!resource.isPrimary || resource.connections.length < 2) return;

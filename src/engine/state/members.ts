@@ -94,7 +94,7 @@ export function reviewNewDisk({ device, old, new: now, peers }: DeviceChange): v
     device.lostQuorumToNewDisk = false;
   else if (old.haveQuorum && peers.some(isAdded)) device.lostQuorumToNewDisk = true;
 }
-/** A neighbour may have connected to another node. A new disk takes its first vote only from a disk, or from a Primary with quorum. */
+/** A neighbour connects to another node, which may give a new disk its first vote. A diskless neighbour without quorum cannot. */
 export function noteNeighbourConnect({ devices }: Resource, ends: readonly number[]): void {
   const isHarmless = (peer: PeerDevice): boolean =>
     ends.includes(peer.peerNodeId) &&

@@ -24,7 +24,7 @@ export function checkPeerDeviceRules(
   peer: PeerDeviceChange,
   { isIoHeld }: ChangeOptions,
 ): StateCode | undefined {
-  // V17.
+  // V17: under fencing, a Primary's disconnected peer has to be Outdated or worse.
   const unfenced = (side: Side): boolean =>
     peer.peerDevice.connection.options.fencing !== 'dont-care' &&
     change[side].role === Role.Primary &&
@@ -34,14 +34,14 @@ export function checkPeerDeviceRules(
   return diskRules(change, node, peer) ?? replicationRules(peer) ?? bitmapRule(peer);
 }
 
-/** V29. */
+/** V29: a peer that is configured without a bitmap may not attach a disk. */
 function bitmapRule({ peerDevice, old, new: { pdsk } }: PeerDeviceChange): StateCode | undefined {
   const attaches =
     old.pdsk === DiskState.Diskless && pdsk > DiskState.Diskless && pdsk !== DiskState.DUnknown;
   return attaches && !wantsBitmap(peerDevice) ? StateCode.AttachNoBitmap : undefined;
 }
 
-/** V18-V20. */
+/** V18-V20: a resync or verify needs both disks, and a disk that a Primary uses may not simply be outdated. */
 function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): StateCode | undefined {
   const beginsToSyncWithout = (disk: (side: Side) => DiskState): boolean =>
     becomes((side) => peer[side].repl > Established && disk(side) < DiskState.Inconsistent);
@@ -50,7 +50,7 @@ function diskRules(change: StateChange, node: DeviceChange, peer: PeerDeviceChan
   return getsOutdated(node) && !mayBeOutdated(change, node) ? StateCode.ConnectedOutdates : undefined;
 }
 
-/** Engine.md 2.5, last paragraph. */
+/** When our disk may become Outdated although we or a connected peer are Primary (engine.md 2.5, last paragraph). */
 function mayBeOutdated(change: StateChange, node: DeviceChange): boolean {
   if (change.new.role === Role.Primary)
     return node.peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.new.repl === WFBitMapT);
@@ -64,7 +64,7 @@ function mayBeOutdated(change: StateChange, node: DeviceChange): boolean {
   return (connects && primary.new.pdsk === DiskState.Diskless) || becomesTarget;
 }
 
-/** V21-V28. */
+/** V21-V28: when a verify or resync may start. */
 function replicationRules(peer: PeerDeviceChange): StateCode | undefined {
   const from = peer.old.repl;
   const to = peer.new.repl;

@@ -7,7 +7,7 @@ import { type DeviceChange, openChange } from '../model/state-change';
 
 const allowsReturn = (node: DeviceChange): boolean => mayReturnToUpToDate(node, 'new');
 const seesAllPrimaries = ({ device }: DeviceChange): boolean => !missesOnePrimary(device.resource);
-/** That diskless node may have been Primary until a moment ago. */
+/** A diskless peer exposes a UUID that our disk never had. It may have been Primary until a moment ago. */
 const missesExposedUuid = ({ device, peers }: DeviceChange): boolean =>
   peers.some((peer) => peer.new.pdsk === DiskState.Diskless && isUnknownTo(device, peer.peerDevice.peerUuid));
 

@@ -110,7 +110,7 @@ export function meetsDisklessPrimary(
   return hasPeersCurrentUuid(node, peer) && !awaitsResync(node) ? 'our-data' : 'other-data';
 }
 
-/** S22. */
+/** S22: when a diskless Primary connects, its exposed UUID decides whether our disk is UpToDate. */
 export function compareWithDisklessPrimary(
   node: OpenDeviceChange,
   peer: OpenPeerDeviceChange,

@@ -34,7 +34,7 @@ export function checkSoftRules(change: StateChange, options: ChangeOptions): Sta
   return refusal;
 }
 
-/** V1-V3. */
+/** V1-V3: no promotion beside a Primary without allow-two-primaries, during a handshake, or while I/O is forced to fail. */
 function resourceRules(change: StateChange): StateCode | undefined {
   if (!isPromotion(change)) return undefined;
   const excludesUs = (link: LinkChange): boolean =>
@@ -56,7 +56,7 @@ function linkRules(change: StateChange, link: LinkChange): StateCode | undefined
   return held && !change.new.failIo ? StateCode.PrimaryReader : undefined;
 }
 
-/** V9-V16. */
+/** V9-V16: when a volume may attach, detach, be outdated or change its role. */
 function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
   const from = node.old.disk;
@@ -72,7 +72,7 @@ function deviceRules(change: StateChange, node: DeviceChange, options: ChangeOpt
   return options.isIoHeld === true ? undefined : dataRules(change, node, options);
 }
 
-/** V12. */
+/** V12: `outdate` must not improve a disk that is Inconsistent or worse. */
 function becomesOutdatedFromBelow(node: DeviceChange): boolean {
   const from = node.old.disk;
   if (node.new.disk !== DiskState.Outdated || from >= DiskState.Outdated) return false;
@@ -82,7 +82,7 @@ function becomesOutdatedFromBelow(node: DeviceChange): boolean {
   );
 }
 
-/** V13-V16. */
+/** V13-V16: a Primary needs UpToDate data and quorum, and a reader needs data. */
 function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
   if (becomes((side) => isPrimaryWithoutData(change, node, side))) return StateCode.NoUpToDateDisk;

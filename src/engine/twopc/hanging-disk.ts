@@ -1,6 +1,6 @@
 /**
- * A Secondary whose disk hangs cannot vote on a connect, and so keeps all nodes that it reaches from connecting to others. Without
- * `disk-timeout` that lasts for ever. A Primary drops such a peer by `ko-count`; it leaves the other nodes itself, and stays away.
+ * A Secondary whose disk hangs cannot vote on a connect, and so keeps all nodes that it reaches from connecting to others, forever if
+ * there is no `disk-timeout`. A Primary drops it by `ko-count`. From other peers the Secondary disconnects by itself, and stays away.
  */
 import { ConnectionState, Role } from '../../control/contract/states';
 import { logLine } from '../model/object-log';
@@ -13,7 +13,7 @@ export function hangsTooLongFor({ resource, options }: Connection): boolean {
   return resource.devices.some(({ io }) => (io.diskWatch?.longestWait ?? 0) > limit);
 }
 
-/** Called when the peer waits for something that waits for our disks. */
+/** Drops the connection if our disk hangs. Called while the peer waits for a reply that needs disk I/O. */
 export function leaveIfDiskHangs(connection: Connection): void {
   if (connection.now.cstate !== ConnectionState.Connected || !hangsTooLongFor(connection)) return;
   logLine(connection, 'warning', 'Local backing device hangs, and holds up the peer');

@@ -195,7 +195,7 @@ function accept(from: Connection, packet: Prepare, resize?: PrepareResize): void
   logLine(resource, 'info', `Preparing remote state change ${packet.tid}: ${text}`);
   const peer = joiningPeer(remote);
   if (peer) beginHandshake(peer);
-  // A disk that connects to another node is a voter before we agree: the verdict may never reach us.
+  // A disk that connects to another node counts as a voter before we agree: the commit may never reach us.
   const joining = resource.devices.flatMap(({ peerDevices }) => peerDevices.filter(joinsNeighbour));
   countAsVoters(resource, joining);
   if (isFarPromotion(remote)) resource.host.settings.onRecordChanged?.(resource.name);

@@ -108,8 +108,8 @@ function countsOnFormerState(remote: RemoteTransaction): boolean {
 }
 
 /**
- * No disk that we know is UpToDate, so the peer may go by an old state of ours: our vote, on the control stream, would overtake the new
- * one. Only until that state must have arrived, since the peer may have a disk that is not configured here.
+ * We have just become Outdated and see no UpToDate disk, so the peer may rely on our former state: our vote, on the control stream, would
+ * overtake the P_STATE. This lasts only for `timeout`, since the peer may reach a disk that is not configured here.
  */
 const hasNoDataInReach = ({ device, connection, announced, now }: PeerDevice): boolean =>
   device.now.disk === DiskState.Outdated &&

@@ -18,7 +18,7 @@ const lacksMajority = (device: Device): boolean =>
   (!computeQuorum(committedDevice(device), 'new').byUpToDateDisks ||
     device.peerDevices.some(isOutdatedFromAfar));
 
-/** An absent peer that counts as no voter because of a commit that others forward to it, and that may not have arrived. */
+/** An absent peer that we count as Outdated because of a commit that other nodes forward to it, and that may not have arrived. */
 const isOutdatedFromAfar = ({ now, resource, peerNodeId }: PeerDevice): boolean =>
   now.repl === ReplicationState.Off &&
   now.pdsk === DiskState.Outdated &&

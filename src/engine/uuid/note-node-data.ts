@@ -95,7 +95,7 @@ function mayWorkOnOurData(
   return !wantsBitmap(peerDevice) || (now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0);
 }
 
-/** An absent peer that our neighbours reach. A resync that one of them began before it knew of a Primary may end without our next write. */
+/** A neighbour may be resyncing this absent peer without knowing of our promotion, and give it our current UUID without our next write. */
 function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean {
   if (change.new.role !== Role.Primary || now.repl !== ReplicationState.Off || !wantsBitmap(peerDevice))
     return false;

@@ -94,7 +94,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   noteExposedByPeer(peerDevice, uuid);
   storeVote(device);
   const primary = connection.now.peerRole === Role.Primary;
-  // The UUID must be new: a disk that was attached after the Primary, then with a disk of its own, created it must not take it.
+  // Only a UUID that has just changed is taken, not one that the Primary created on its own disk before ours was attached.
   const begins = !reportsUuid(peerDevice, uuid);
   // A disk that is not UpToDate lacks earlier writes, so it must not take the UUID. A diskless Secondary takes it only if it reaches a disk.
   const follows =

@@ -21,7 +21,7 @@ export function noteReportedUuid(peer: PeerDevice, { currentUuid, flags }: PeerU
   peer.known.reportedUuid = { uuid: currentUuid, former: reportedUuid.uuid, since: peer.resource.time };
 }
 
-/** Part of every commit. */
+/** Part of every commit: remembers the previous UUID of a peer that is lost right after it reported a new one. */
 export function noteUnstoredUuid({ peerDevice: peer, old, new: now }: PeerDeviceChange): void {
   if (!hasDisk(old) || (now.pdsk !== DiskState.Failed && now.repl !== ReplicationState.Off)) return;
   const { uuid, former } = peer.known.reportedUuid;

@@ -143,7 +143,7 @@ export function noteUnannounced(device: Device, uuid: bigint, predecessor: bigin
   device.known.unannouncedUuid = { uuid, predecessor };
 }
 
-/** The UUIDs that peers have to go through before the next one, so that a disk which has one of them returns as an ancestor, not as a split brain. */
+/** Unused UUIDs that peers must get into their history first: a disk that returns with one of them is then older, not a split brain. */
 export function takeUuidsToAnnounce(device: Device): readonly bigint[] {
   const { unannouncedUuid } = device.known;
   const skipped = skippedUuids(device);

@@ -13,7 +13,7 @@ const BLOCK_SECTORS = 8;
 const READS = 3;
 
 interface PartialWrite extends SectorRange {
-  /** Empty: zeros. */
+  /** The data to write; empty for zeros. */
   readonly data: Uint8Array;
   readonly start: (part: SectorRange, done: Done) => void;
   readonly waiter: DiskWaiter;
@@ -22,7 +22,7 @@ interface PartialWrite extends SectorRange {
 export const isWholeBlocks = ({ sector, sectors }: SectorRange): boolean =>
   sector % BLOCK_SECTORS === 0 && sectors % BLOCK_SECTORS === 0;
 
-/** Up to three, of which only the first and the last can be less than a block. */
+/** Splits a range into up to three: a partial first block, the whole blocks, and a partial last block. */
 function partsOf({ sector, sectors }: SectorRange): SectorRange[] {
   const end = sector + sectors;
   const first = Math.min(end, Math.ceil(sector / BLOCK_SECTORS) * BLOCK_SECTORS);
@@ -39,7 +39,7 @@ export const partialWritesOf = onePer((backing: BackingDevice) => new PartialWri
 /** A write that the disk refused is repeated with no other in flight, or its zeros could overwrite another write to the same block. */
 class PartialWrites {
   private running = 0;
-  /** The first one is being repeated, once none is running. */
+  /** Writes that the disk has refused. The first is retried once no other write is in flight. */
   private readonly refused: PartialWrite[] = [];
   private readonly held: PartialWrite[] = [];
 

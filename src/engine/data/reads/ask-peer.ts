@@ -12,7 +12,7 @@ import { watchRequests } from '../writes/request-timer';
 export const knowsBadBlocks = (peerDevice: PeerDevice): boolean =>
   peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.KNOWS_BAD_BLOCKS);
 
-/** Undefined: a plain DRBD request. A refused read retries as P_COPY_REQUEST: only so can a diskless node show that it knows bad blocks. */
+/** The kind of P_COPY_REQUEST, if any. A refused read is retried as one, which shows that even a diskless node understands bad blocks. */
 function copyWanted({ wanted, refusedSince }: ReadRequest, peerDevice: PeerDevice): number | undefined {
   if (wanted === 'target-copy') return COPY.TARGET_DATA;
   if (wanted === 'next-data') return COPY.NEXT_DATA;

@@ -85,7 +85,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const primary = resource.connectionTo(dagtagNodeId);
     return primary !== undefined && isConnected(primary) && primary.lastDagtag < dagtag ? primary : undefined;
   }
-  /** The dagtag has been reached, or nobody will ever reach it. */
+  /** Starts the read: the writes that it depends on (its dagtag) have arrived, or never will. */
   begin(): void {
     const { connection } = this.peerDevice;
     const { replacements, readUpTo } = connection.io;
@@ -123,7 +123,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { purpose } = this.block;
     if (purpose !== 'target-copy' || !isSyncTarget(now.repl))
       return device.now.disk >= (isOfSync(purpose) ? DiskState.Outdated : DiskState.UpToDate);
-    // The source has checked its side (copies.ts).
+    // The sync source has already checked its own bitmap for this range (copies.ts).
     return device.crashedPrimary || !bitmap.anyInRange(bitmapSlot, this.sector, this.sectors);
   }
   retryAfterConflict(): void {

@@ -71,7 +71,7 @@ interface Suspect extends SectorRange {
 
 /** Repairs block by block, because a disk does not say which part of a request it cannot read. */
 class Repairs {
-  /** The first one is being worked on. */
+  /** The ranges that await repair; the first is in progress. */
   private suspects: Suspect[] = [];
   /** Scheduler times of the recent errors, and of the recent log lines. */
   private errors: number[] = [];

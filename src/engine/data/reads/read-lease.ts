@@ -56,7 +56,7 @@ const needsLease = (device: Device): boolean =>
   (device.peerDevices.length > 1 || hasRemovedMember(device)) &&
   othersMayHaveQuorum(device, []);
 
-/** A member whose peer was deleted may have voted with another peer before that. The next two-phase commit settles it. */
+/** A node that `del-peer` has removed is still a member, and may have voted for another node. The next two-phase commit settles it. */
 const hasRemovedMember = (device: Device): boolean =>
   nodesIn(device.resource.members).some(
     (node) => node !== device.resource.nodeId && device.peerDeviceOf(node) === undefined,

@@ -41,7 +41,7 @@ export const readNeedsUuid = (device: Device): boolean =>
 export const awaitsFormerPrimary = ({ io, resource }: Device, { sector, sectors }: SectorRange): boolean =>
   io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined && !hasPrimaryPeer(resource);
 
-/** A report with STABLE is from before our promotion. */
+/** UUID flags that say that a peer's copy may differ. A peer that reports STABLE sent its UUIDs before our promotion. */
 const DOUBTS = UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY;
 
 const differsFromServers = (peer: PeerDevice): boolean =>
@@ -80,7 +80,7 @@ export function differing(
   return ranges;
 }
 
-/** `again`: the read starts afresh. `plainly`: no disk could be read, and the usual read deals with that. */
+/** Reads all copies and makes them equal. `again` restarts the read; `plainly` falls back to a normal read if no disk could be read. */
 export function readAndSettle(request: ReadRequest, again: () => void, plainly: () => void): void {
   const { device, sector, sectors, into } = request;
   const { intervals } = device.io;

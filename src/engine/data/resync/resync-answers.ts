@@ -147,7 +147,7 @@ class ResyncWrite extends ResyncInterval {
     this.device.io.intervals.insert(this);
     this.retryAfterConflict();
   }
-  /** Not for another node's write that waits itself, perhaps for the acknowledgement of this reply. */
+  /** Resync data wait for overlapping I/O, but not for a third node's queued write, which may itself wait for their acknowledgement. */
   private mustWait(): boolean {
     const { intervals } = this.device.io;
     let waits = intervals.mustWait(this, IntervalKind.ResyncWrite | IntervalKind.ResyncRead);
@@ -238,7 +238,7 @@ function setInSync(run: TargetRun, request: ResyncRequest): void {
   if (!bitmap.anyInRange(bitmapSlot, extent, length)) announceInSync(peerDevice, extent, length);
 }
 
-/** A paused resync keeps its turn while replies are on their way (engine.md 1.3 resync_active); then another may run. */
+/** A paused resync stays active (engine.md 1.3 resync_active) until its replies have arrived; then another source may take over. */
 export function giveUpTurn(run: TargetRun): void {
   const { peerDevice } = run;
   const { repl, resyncActive } = peerDevice.now;

@@ -1,6 +1,6 @@
 /**
- * A node that got a full sync while we were away has all bits set for us, but its source still has an exact bitmap. That one goes first, and
- * the end of its resync makes the other needless.
+ * Prefers the sync source with far fewer out-of-sync bits. A node that got a full sync while we were away has all bits set for us, but its
+ * source still has an exact bitmap. We resync from that source first, which makes the full sync needless.
  */
 import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
 import { isSyncTarget } from '../../facts/derived';
@@ -12,7 +12,7 @@ import { BITS_WORTH_A_SWITCH } from '../../state/sanitize-resync';
 
 const PATIENCE_MILLISECONDS = 2000;
 
-/** The peers that would save half of the device. None beside a verify's findings, which the larger resync clears as soon as it begins. */
+/** Peers whose resync is smaller by half the device. None if a verify has found differences: the larger resync clears them as it begins. */
 function withFewerBits(source: PeerDevice): PeerDevice[] {
   const { backing, peerDevices } = source.device;
   if (backing === undefined || peerDevices.some((peer) => differingBlocks(peer) > 0)) return [];
@@ -20,7 +20,7 @@ function withFewerBits(source: PeerDevice): PeerDevice[] {
   return peerDevices.filter((other) => other.bitmapSlot >= 0 && outOfSyncBits(other) <= most);
 }
 
-/** Their bitmaps are exchanged, so our bits for them cover all differences until `source` overwrites a block. */
+/** Those of them that are our sync sources already: our bits for them cover all differences until `source` overwrites a block. */
 export const smallerResyncs = (source: PeerDevice): PeerDevice[] =>
   withFewerBits(source).filter(({ now }) => isSyncTarget(now.repl));
 
@@ -37,7 +37,7 @@ export function awaitSmallerResync(source: PeerDevice, goOn: () => void): void {
   whenStateOrAfter(source.resource, PATIENCE_MILLISECONDS, isSettled, goOn);
 }
 
-/** A larger resync is about to begin. If this one ended first, the other would not be paused and then dropped, but run. */
+/** The small resync must not end while a larger one is in WFBitMapT: only a larger resync that is already paused is dropped. */
 export const awaitsLargerResync = (source: PeerDevice): boolean =>
   source.device.peerDevices.some(
     (other) =>

@@ -9,7 +9,7 @@ import { VerifyTarget } from './verify-target';
 
 const runs = new WeakMap<PeerDevice, VerifySource | VerifyTarget>();
 
-/** The running one, or the last. */
+/** The running verify, or the last one. */
 export const verifyOf = (peerDevice: PeerDevice): VerifySource | VerifyTarget | undefined =>
   runs.get(peerDevice);
 

@@ -107,7 +107,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     if (!this.checkEnd()) this.schedule(TICK);
   }
 
-  /** Of whole blocks, but for the last one of the device. */
+  /** The next range to verify: whole blocks, except at the end of the device. */
   private nextPiece(most: number): SectorRange | undefined {
     const { position, stop } = this;
     if (position >= stop) return undefined;

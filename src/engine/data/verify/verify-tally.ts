@@ -43,7 +43,7 @@ export abstract class VerifyTally {
   position: number;
   readonly startSector: number;
   readonly stop: number;
-  /** Blocks. */
+  /** Blocks left to verify. */
   left: number;
   readonly total: number;
   skipped = 0;

@@ -28,7 +28,7 @@ export class VerifyTarget extends VerifyTally {
     const isAtEnd = !connection.capabilities.reportsEndOfVerify && this.position >= device.size;
     if (this.stage === 'closing' || isAtEnd) this.peerFinished();
   }
-  /** Engine.md 5.6 step 4. */
+  /** The peer reports the end of the verify, which ends here once its last results have arrived (engine.md 5.6 step 4). */
   peerFinished(): void {
     if (this.stage === 'ended') return;
     this.stage = 'closing';

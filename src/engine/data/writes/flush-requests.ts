@@ -37,7 +37,7 @@ const isPrimaryOfSource = ({ resource, peerNodeId }: Connection): boolean =>
 /** Replies are outstanding, so the resync cannot end yet. */
 export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
-/** Deferred (engine.md 2.7 step 6): a resync began or got replication, a Primary came, or a peer that had yet to reply is gone. */
+/** Sends P_FLUSH_REQUESTS when a resync begins or meets a new Primary, and stops waiting for lost peers (engine.md 2.7 step 6). */
 export function followFlushes({ resource, devices }: StateChange): void {
   cancelLost(resource);
   if (devices.some((node) => beginsResync(node) || meetsNewPrimary(node) || node.peers.some(isRaisedSource)))
@@ -54,7 +54,7 @@ const beginsResync = ({ peers }: DeviceChange): boolean =>
     ),
   );
 
-/** No reply was awaited from this source, although the Primary may have written to it before its new state reached us. */
+/** A sync source becomes UpToDate. We awaited no flush ack from it, although the Primary may already have written to it. */
 const isRaisedSource = (peer: PeerDeviceChange): boolean =>
   isSyncTarget(peer.new.repl) && becomesUpToDate(peer);
 
@@ -93,7 +93,7 @@ function repeatLater(resource: Resource, sequence: number, patience: number): vo
     else repeatLater(resource, sequence, patience);
   });
 }
-/** A source reaches no Primary, so its reply is not merely slow. A growing interval would delay the end long after that link is repaired. */
+/** A sync source reaches no Primary, so its flush ack cannot come. Backing off would delay the resync's end once that link is back. */
 const isSourceCutOff = ({ connections }: Resource): boolean =>
   connections.some(
     ({ now, peerDevices }) =>
@@ -135,7 +135,6 @@ export function flushAcked(from: Connection, sequence: number, primaryNode: numb
 
 // --- the Primary
 
-/** P_FLUSH_REQUESTS */
 export function flushRequested(connection: Connection, sequence: number): void {
   const { resource } = connection;
   startNewEpoch(resource);

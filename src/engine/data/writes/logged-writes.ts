@@ -10,7 +10,7 @@ export function someWrite({ io }: Resource, holds: (request: WriteRequest) => bo
 export const hasWritesInLog = (device: Device): boolean =>
   someWrite(device.resource, (request) => request.device === device);
 
-/** A copy, oldest first. */
+/** The device's writes in the transfer log, as a copy, oldest first. */
 export function writesOf(device: Device): WriteRequest[] {
   const writes: WriteRequest[] = [];
   for (let request = device.resource.io.logHead; request; request = request.next)

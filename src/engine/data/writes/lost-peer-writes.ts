@@ -26,7 +26,7 @@ export function loseRequests(connection: Connection): void {
   lookAtFlushes(resource);
 }
 
-/** A disk that has become UpToDate or has reconnected since may have been resynced by the lost peer, after that one had lost its cache. */
+/** No UpToDate disk is known to have this retained write. One that returned since may have been resynced by a peer that lost its cache. */
 const isOnlyKeptCopy = (request: WriteRequest, lost: Connection): boolean =>
   request.keeps && !isElsewhere(request.device, lost, request.okMask & request.sentMask);
 

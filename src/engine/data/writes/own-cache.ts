@@ -49,7 +49,7 @@ const hasKeptAllWrites = (peerDevice: PeerDevice): boolean =>
 const returnsWithoutCache = (peer: PeerDeviceChange): boolean =>
   peer.peerDevice.known.unflushedUuid !== 0n && getsEstablished(peer) && isDetached(peer.new.pdsk);
 
-/** Our disk has failed first, and now the last peer is lost that had its unflushed writes. They are not retained. */
+/** Makes the next flush fail: our disk has failed, and now the last peer with its unflushed writes is lost. They cannot be resent. */
 export function noteLostCopies(connection: Connection): void {
   const { resource, io } = connection;
   for (const { device, stage, localOk, keeps } of io.sentWrites.all()) {
@@ -100,7 +100,7 @@ export function noteDroppedWrite({ io, resource }: Device): void {
   io.flushFails = 'once';
   resource.host.settings.onRecordChanged?.(resource.name);
 }
-/** Reads go on, since one flush has reported the loss already. */
+/** After a restart, some writer's flush has yet to fail for lost writes. Reads go on, since one flush has reported the loss already. */
 export function noteOwedFlushError({ io }: Device): void {
   io.flushErrorOwed = true;
 }

@@ -29,7 +29,7 @@ export interface ReceivedWrite extends BlockRequest {
   readonly operation: WriteOperation;
   /** May be a view of received bytes. */
   readonly data: Uint8Array;
-  /** DP. */
+  /** The DP flags of the write packet. */
   readonly flags: number;
 }
 
@@ -57,7 +57,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   private readonly life = this.peerDevice.connection.io.life;
   /** The UUID at the write's arrival. Its peer ack may come after the next current UUID. */
   private readonly uuid = presentBasis(this.peerDevice.device);
-  /** The device's count when this write arrived. */
+  /** `DeviceIo.resyncMarks` when this write arrived: if it has changed, a resync may have touched these blocks. */
   private readonly resyncMarks = this.peerDevice.device.io.resyncMarks;
   /** Keeps the receive buffer with the data from being reused. */
   private retained: Retained | undefined;

@@ -61,7 +61,7 @@ export function noteAttachedDisk(peer: PeerDeviceChange): void {
     if ((request.barrierMask & bitOf(peerNodeId)) === 0) request.doubt(bitOf(peerNodeId));
 }
 
-/** A disk that has taken writes as UpToDate is about to be resynced, perhaps by a node that has not got them yet. */
+/** An UpToDate peer becomes Outdated or Inconsistent. Its sync source may lack the writes in flight, and overwrite them there. */
 export function noteNewTarget({ peerDevice, old, new: now }: PeerDeviceChange): void {
   const { device, peerNodeId } = peerDevice;
   if (old.pdsk !== DiskState.UpToDate || !isStale(now.pdsk) || device.peerDevices.length < 2) return;

@@ -44,7 +44,7 @@ export function retainData(request: WriteRequest): void {
   noteCompletedWrite(device, request.localOk);
   noteCachedWrite(request);
   if (request.repeats) return;
-  // A durable write is retained only behind earlier ones. The peers that have it have flushed those too.
+  // A durable write is retained only if earlier ones are, to keep their order. The peers that have it have flushed those too.
   const isNeedless = request.barrierMask === 0 && (io.retained.length === 0 || isTooMuch(request));
   if (!io.isResending && (isNeedless || isOnOurDisk(request))) return dropOldest(device, io.retained.length);
   request.keeps = true;
@@ -66,7 +66,7 @@ function dropOldest({ io, resource }: Device, count: number): void {
   }
 }
 
-/** On every peer that it was sent to, unless it was given up there. */
+/** The write has a barrier ack from every peer that it was sent to and that we still wait for. */
 const isDurable = ({ completed, barrierMask }: WriteRequest): boolean => completed && barrierMask === 0;
 
 /** A disk has dropped out. Until the others have stored a newer UUID, it is wrongly treated as having their writes. */

@@ -41,7 +41,7 @@ export function submit(request: WriteRequest): void {
     if (!isConnected(connection)) continue;
     if (getsWrites(peerDevice, peerDevice.now, device.now)) sendToPeer(peerDevice, request);
     else if (wantsOutOfSync(peerDevice)) tellOutOfSync(peerDevice, request);
-    // A resync of another volume asks its source to wait for this position.
+    // The peer needs this dagtag even without the write: a resync of another volume may ask its source to wait for it.
     if (
       resource.devices.length > 1 &&
       connection.peerDevices.some(({ now }) => now.pdsk === DiskState.UpToDate)
