@@ -36,7 +36,7 @@ describe('docs/internals/drbdsetup.md', () => {
   it('lists every command with a test that exists', () => {
     const table = read('docs/internals/drbdsetup.md');
     for (const name of drbdsetupCommandNames())
-      expect(table).toMatch(new RegExp(`^\\| \`${name}\` \\|`, 'm'));
+      expect(table).toMatch(new RegExp(`^\\| (\\S+, )*\`${name}\`(, \\S+)* \\|`, 'm'));
     for (const [, file = ''] of table.matchAll(/`(test\/[^`]*)`/g))
       expect([file, fs.existsSync(path.join(root, file))]).toEqual([file, true]);
   });
