@@ -3,8 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { sample } from '../depth';
 import { withPrograms } from '../programs';
-import { until } from '../until';
-import { BLOCK, fails, fill, folder, lab, MiB, Script, succeeds, workerOfBeta } from './backup-lab';
+import { BLOCK, fails, fill, folder, lab, MiB, Script, succeeds } from './backup-lab';
 import { well } from './quick-lab';
 
 const withQemu = withPrograms('qemu-img', 'qemu-nbd');
@@ -26,18 +25,16 @@ const everything = /a full backup, because/;
 
 async function powerCut(): Promise<void> {
   await lab.do('power-off', 'beta');
-  await lab.write('alpha', 4000, 31);
+  await lab.fill('alpha', 4000, 31);
   await lab.do('start', 'beta');
 }
 async function crash(): Promise<void> {
-  const worker = workerOfBeta();
-  process.kill(worker, 'SIGKILL');
-  await until('another worker runs', () => workerOfBeta() !== worker);
-  await lab.write('alpha', 4000, 32);
+  await lab.crash('beta');
+  await lab.fill('alpha', 4000, 32);
 }
 async function resync(): Promise<void> {
   await lab.drbdadm('beta', 'disconnect', 'r0');
-  await lab.write('alpha', 4000, 33);
+  await lab.fill('alpha', 4000, 33);
   await lab.drbdadm('beta', 'connect', 'r0');
 }
 
@@ -53,7 +50,7 @@ withQemu(
       [powerCut, /16 KiB changed since the last backup, of [1-9] MiB read/],
     ];
     for (const [index, [event, says]] of events.entries()) {
-      await lab.write('alpha', 600 + 2 * index, 20 + index);
+      await lab.fill('alpha', 600 + 2 * index, 20 + index);
       await event();
       await lab.until(...well);
       await point(String(index), says);
@@ -103,7 +100,7 @@ withQemu('growth is a change, and whatever may hide a write makes the next backu
   await point('foreign', /full backup, because .* a kernel, an earlier release/);
   await succeeds('beta', 'rm -r "$UDRBD_RUN_DIR/lib/changes"');
   await point('lost', /full backup, because .* record of changes/);
-  await lab.write('alpha', 1, 3);
+  await lab.fill('alpha', 1, 3);
   await point('again', /8 KiB changed/);
   await succeeds('beta', `truncate -s -4096 ${filesOf('.qcow2').at(-2)}`);
   await fails('alpha', 'udrbd restore --yes r0/0 chain', /is cut off/);
@@ -125,10 +122,10 @@ withPrograms(
 )('two folders and a program each get their own changes, and damage is found', async () => {
   await fill(4, 2);
   await succeeds('beta', 'udrbd backup r0 chain --incremental');
-  await lab.write('alpha', 2, 5);
+  await lab.fill('alpha', 2, 5);
   const copyAll = `sh -c 'nbdcopy "$UDRBD_BACKUP_URI" null: && echo $UDRBD_BACKUP_CHECKPOINT > checkpoint'`;
   await succeeds('beta', `udrbd backup r0/0 --incremental -- ${copyAll}`);
-  await lab.write('alpha', 256, 6);
+  await lab.fill('alpha', 256, 6);
   await succeeds('beta', 'udrbd backup r0 other --incremental', everything);
   const map = `sh -c 'nbdinfo --map="$UDRBD_BACKUP_BITMAP" "$UDRBD_BACKUP_URI"'`;
   const said = await fails(
@@ -161,7 +158,7 @@ withPrograms(
 withQemu('a damaged chain is followed by a full backup, and its good points stay', async () => {
   await fill(8, 1);
   await point('1', everything);
-  await lab.write('alpha', 2, 9);
+  await lab.fill('alpha', 2, 9);
   await point('2', /8 KiB changed/);
   await succeeds('beta', `qemu-io -c 'write -P 1 8k 512' ${filesOf('.qcow2')[1]}`);
   await point(

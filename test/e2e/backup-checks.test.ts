@@ -44,7 +44,7 @@ test('a file describes itself, and is checked before a byte is written', async (
 
 test('an archive carries all volumes through a pipe, and is checked at its end', async () => {
   await fill(3, 3);
-  await lab.write('alpha', 700, 4, 1);
+  await lab.fill('alpha', 700, 4, 1);
   await succeeds('beta', 'udrbd backup r0 --archive --pipe -- dd if=/dev/stdin of=archive bs=1M');
   await succeeds('beta', 'mkdir unpacked && tar -C unpacked -xf archive && udrbd backup --check unpacked');
   await fill(5, 3);

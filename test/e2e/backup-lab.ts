@@ -1,7 +1,6 @@
 /** For tests of backups on real daemons: two hosts, a resource of two volumes, and an empty folder. alpha is Primary. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { hostEnvironment } from '../../src/lab/lab-host';
 import { Running } from '../running';
 import { Storage } from '../storage';
 import { QuickLab } from './quick-lab';
@@ -15,7 +14,7 @@ export let folder = '';
 export class Script extends Running {
   constructor(host: string, text: string) {
     const restic = { RESTIC_REPOSITORY: 'repository', RESTIC_PASSWORD: 'test', RESTIC_CACHE_DIR: 'cache' };
-    const env = { ...hostEnvironment(lab.host(host), lab.configFile), ...restic };
+    const env = { ...lab.env(host), ...restic };
     super(['bash', '-o', 'pipefail', '-c', text], { cwd: folder, env });
   }
   async ends(status: number | null, text = /^/): Promise<string> {
@@ -38,9 +37,6 @@ export async function fill(value: number, mebibytes: number): Promise<void> {
   for (let at = 0; at < mebibytes; at++) await device.write(at * MiB, Buffer.alloc(MiB, value));
   await device.close();
 }
-
-export const workerOfBeta = (): number =>
-  Number(fs.readFileSync(path.join(lab.host('beta').runDirectory, 'drbdd.pid')));
 
 beforeEach(() => void (folder = storage.folder()));
 afterEach(() => storage.clear());

@@ -4,21 +4,9 @@ import path from 'node:path';
 import { withPrograms } from '../programs';
 import { asRoot } from '../storage';
 import { until } from '../until';
-import {
-  BLOCK,
-  fails,
-  fill,
-  folder,
-  image,
-  lab,
-  MiB,
-  Script,
-  storage,
-  succeeds,
-  workerOfBeta,
-} from './backup-lab';
+import { BLOCK, fails, fill, folder, image, lab, MiB, Script, storage, succeeds } from './backup-lab';
 import { DeviceLab, testWith } from './device-lab';
-import { block } from './quick-lab';
+import { block } from './lab-driver';
 import { DROP_MOUNTS } from '../mount-turns';
 
 /** A backup on beta that has begun, and waits for a line before it runs `then`. */
@@ -78,10 +66,10 @@ withPrograms('nbdcopy')('a program reads the moment, whatever is written or zero
 
 test('a restore brings back every volume on every node, and refuses what would lose data', async () => {
   await fill(3, 2);
-  await lab.write('alpha', 700, 4, 1);
+  await lab.fill('alpha', 700, 4, 1);
   await succeeds('beta', `udrbd backup r0 'all of it'`);
   await fill(5, 20);
-  await lab.write('alpha', 700, 6, 1);
+  await lab.fill('alpha', 700, 6, 1);
   const refusals: readonly (readonly [string, string, RegExp])[] = [
     ['beta', 'udrbd restore --yes r0 all*', /not Primary on beta/],
     ['alpha', 'udrbd restore r0 all* <<< no', /DESTROYS DATA: overwrite r0\/1[^]*nothing was changed/],
@@ -106,12 +94,12 @@ test.each<[string, () => Promise<unknown>, RegExp]>([
   ['a detach', () => succeeds('beta', 'drbdadm detach r0/1 && drbdadm attach r0/1'), /detached/],
   ['a resync', () => lab.drbdadm('beta', 'invalidate', 'r0/0'), /target of a resync|is Inconsistent/],
   ['a reload', () => succeeds('beta', 'drbdd --reload'), /reloaded/],
-  ['a crash', async () => process.kill(workerOfBeta(), 'SIGKILL'), /has died/],
+  ['a crash', async () => process.kill(lab.daemon('beta'), 'SIGKILL'), /has died/],
 ])('%s fails the backup and ends its program, and the resource goes on', async (_, disturb, reason) => {
   const backup = await begun();
   await disturb();
   expect(await backup.ends(1, reason)).toMatch(/the backup of r0 FAILED: .* Discard what sh has written/);
-  await lab.write('alpha', 0, 7);
+  await lab.fill('alpha', 0, 7);
   await until('beta has the write', () => lab.onDisk('beta', 1)[0] === 7);
 });
 
@@ -147,10 +135,10 @@ test('a backup that is killed leaves no file, and no stream that looks whole', a
 });
 
 test('the losing side of a split brain is saved, and called what it is', async () => {
-  await lab.write('alpha', 0, 9);
+  await lab.fill('alpha', 0, 9);
   await lab.drbdadm('beta', 'disconnect', 'r0');
   await lab.drbdadm('beta', 'outdate', 'r0');
-  await lab.write('alpha', 0, 10);
+  await lab.fill('alpha', 0, 10);
   await succeeds('beta', 'udrbd backup r0/0 old', /Outdated, not connected to alpha.* may have newer data/);
   expect(image('old')[0]).toBe(9);
   await lab.drbdadm('beta', 'invalidate', '--force', 'r0/0');

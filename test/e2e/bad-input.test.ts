@@ -2,26 +2,20 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
 import { Cluster } from './cluster';
 
 let cluster: Cluster;
 beforeAll(async () => {
   cluster = await Cluster.ready(2);
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
-  await client.write(0, Buffer.alloc(4096, 0x42));
-  await client.close();
+  await cluster.write(0, 0, Buffer.alloc(4096, 0x42));
 });
 afterAll(() => cluster.destroy());
 afterEach(async () => {
   // Whatever happened: the data is there and the hosts find each other again.
   await cluster.run(0, 'drbdadm', 'adjust', 'r0');
   await cluster.untilDisks(0, 'UpToDate/UpToDate');
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
-  expect((await client.read(0, 4096)).equals(Buffer.alloc(4096, 0x42))).toBe(true);
-  await client.close();
+  expect((await cluster.read(0, 0, 4096)).equals(Buffer.alloc(4096, 0x42))).toBe(true);
 });
 
 const all = ({ exitCode, stdout, stderr }: { exitCode: number; stdout: string; stderr: string }): string =>
@@ -71,7 +65,7 @@ test('a disk without meta-data is not attached', async () => {
 });
 
 test('a busy port: the connection gives up and says why; the device works', async () => {
-  const { address, port, runDirectory } = cluster.host(0);
+  const { address, port } = cluster.host(0);
   await cluster.run(0, 'drbdadm', 'disconnect', 'r0');
   const squatter = net.createServer((socket) => socket.destroy());
   await new Promise<void>((resolve) => squatter.listen({ host: address, port }, resolve));
@@ -80,9 +74,7 @@ test('a busy port: the connection gives up and says why; the device works', asyn
     /StandAlone/.test(await cluster.run(0, 'drbdadm', 'cstate', 'r0')),
   );
   await new Promise((resolve) => squatter.close(resolve));
-  expect(fs.readFileSync(path.join(runDirectory, 'drbdd.log'), 'utf8')).toMatch(
-    /Failed to initiate connection, err=-98/,
-  );
+  expect(cluster.log(0)).toMatch(/Failed to initiate connection, err=-98/);
 });
 
 test('control messages that are no messages: the sender is told and sent away, others are served', async () => {

@@ -1,6 +1,5 @@
 /** A daemon that is asked to end: what was acknowledged is on both disks, and nothing is to be synchronized afterwards. */
 import fs from 'node:fs';
-import path from 'node:path';
 import { deviceSocket } from '../../src/lab/lab-host';
 import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
@@ -31,21 +30,19 @@ test('SIGTERM to a Primary that is being written to: demoted, flushed, down; no 
     // Whoever writes and does not flush would be waited for.
     for (const index of [0, 1]) await cluster.run(index, 'env', 'UDRBD_STOP_WAIT=0', 'drbdd', '-d');
     await makeReady(cluster.lab);
-    const logOf = (index: number): string =>
-      fs.readFileSync(path.join(cluster.host(index).runDirectory, 'drbdd.log'), 'utf8');
-    const before = [0, 1].map((index) => logOf(index).length);
+    const before = [0, 1].map((index) => cluster.log(index).length);
     const pid = cluster.daemon(0);
     const written = await writeUntilRefused(deviceSocket(cluster.host(0), 0), () =>
       process.kill(pid, 'SIGTERM'),
     );
     expect(written).toBeGreaterThanOrEqual(20);
     await until('the daemon has ended', () => !daemonsBelow(cluster.lab.directory).includes(pid));
-    expect(logOf(0)).toMatch(/drbdd ended\n$/);
+    expect(cluster.log(0)).toMatch(/drbdd ended\n$/);
     expect((await cluster.run(1, 'drbdadm', 'role', 'r0')).trim()).toBe('Secondary');
     await cluster.run(0, 'drbdadm', 'up', 'r0');
     await cluster.untilDisks(0, 'UpToDate/UpToDate');
     for (const index of [0, 1])
-      expect(logOf(index).slice(before[index])).not.toMatch(/Began resync|Becoming sync/);
+      expect(cluster.log(index).slice(before[index])).not.toMatch(/Began resync|Becoming sync/);
     const [one, two] = [0, 1].map((index) => fs.readFileSync(cluster.host(index).disk).subarray(0, DATA));
     expect(one !== undefined && two?.equals(one)).toBe(true);
     for (let i = 0; i < written; i++) expect(one?.[i * BLOCK]).toBe(1 + (i % 250));

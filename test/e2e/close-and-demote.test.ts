@@ -1,8 +1,6 @@
 /** Who has just closed a device does not hold it open any more, however quickly the next command comes. */
 import { connectToDaemon } from '../../src/control/channel/client';
 import { isSuccess } from '../../src/control/contract/codes';
-import { deviceSocket, hostEnvironment } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { Cluster } from './cluster';
 
 let cluster: Cluster;
@@ -12,16 +10,12 @@ afterAll(() => cluster.destroy());
 test.each([true, false])(
   'writes, a close and a demotion at once (the writer waits for the end: %s)',
   async (waits) => {
-    const host = cluster.host(0);
     await cluster.run(0, 'drbdsetup', 'net-options', 'r0', '1', '--protocol=A');
-    const control = await connectToDaemon({
-      env: hostEnvironment(host, cluster.lab.configFile),
-      start: false,
-    });
+    const control = await connectToDaemon({ env: cluster.env(0), start: false });
     for (let round = 0; round < 20; round++) {
       const role = { resource: 'r0', force: false };
       expect(isSuccess((await control.request({ command: 'primary', ...role })).code)).toBe(true);
-      const writer = await NbdClient.open(deviceSocket(host, 0));
+      const writer = await cluster.open(0);
       for (let i = 0; i < 4; i++) await writer.write(i << 20, Buffer.alloc(1 << 20, round));
       const end = writer.close();
       if (waits) await end;

@@ -3,7 +3,6 @@ import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { promisify } from 'node:util';
-import { hostEnvironment } from '../../src/lab/lab-host';
 import { until } from '../until';
 import { Cluster, daemonsBelow } from './cluster';
 
@@ -33,7 +32,7 @@ test('a command substitution does not wait for the daemon it started', async () 
   const shell = promisify(execFile);
   const began = Date.now();
   const { stdout } = await shell('sh', ['-c', 'x=$(drbdsetup new-resource r0 0); echo "done:$x"'], {
-    env: hostEnvironment(cluster.host(0), cluster.lab.configFile),
+    env: cluster.env(0),
     timeout: 20_000,
   });
   expect(stdout).toBe('done:\n');

@@ -6,7 +6,7 @@ import { LabUser, program } from './lab-user';
 
 const user = new LabUser();
 const startDemo = (...options: string[]): Running =>
-  user.run([process.execPath, program, 'demo', ...options]);
+  user.spawn([process.execPath, program, 'demo', ...options]);
 afterEach(() => {
   expect(fs.readdirSync(user.folder)).toEqual([]);
   expect(daemonsBelow(user.folder)).toEqual([]);

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
 import { findProgram } from '../../src/daemon/block-device/run-program';
 import { Running } from '../running';
-import { until } from '../until';
+import { LabDriver, untilMatches } from './lab-driver';
 
 export const bin = path.join(__dirname, '../../bin');
 /** `on` is `udrbd lab exec` without the start of another Node. */
@@ -36,8 +36,9 @@ export interface Outcome {
 }
 
 /** Scripts have `$A` and `$B`, the devices of alpha and beta, `on HOST COMMAND...`, `lab`, and an empty folder `mnt`. */
-export class DeviceLab {
+export class DeviceLab extends LabDriver {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-dev-'));
+  protected readonly directory = `${this.folder}/lab`;
 
   /** `options`: of `udrbd lab up`. `variables`: for the daemons; `PROGRAMS` is another release's `bin`. */
   static async run(options: string, use: (lab: DeviceLab) => Promise<void>, variables = {}): Promise<void> {
@@ -45,25 +46,23 @@ export class DeviceLab {
     try {
       await lab.sh(`mkdir mnt && lab up --block-devices ${options}`);
       // A command that starts a daemon may take long on a busy machine.
-      await lab.sh(
-        `sed -i 's/^global {/& cmd-timeout-short 120;/' lab/drbd.conf && grep -q cmd-timeout lab/drbd.conf`,
-      );
+      lab.editConfig(/^global {/m, '$& cmd-timeout-short 120;');
       await use(lab);
     } catch (error) {
-      process.stderr.write(
-        `${(await lab.attempt('tail -n 60 lab/*/run/drbdd.log')).output}${String(error)}\n`,
-      );
+      process.stderr.write(`${lab.logs(60)}${String(error)}\n`);
       throw error;
     } finally {
       await lab.attempt('mountpoint -q mnt && umount -l mnt');
       await lab.sh('lab down && cd / && rm -rf --one-file-system "$OLDPWD"');
     }
   }
-  private constructor(private readonly variables: Readonly<Record<string, string>>) {}
+  private constructor(private readonly variables: Readonly<Record<string, string>>) {
+    super();
+  }
 
   async attempt(script: string): Promise<Outcome> {
-    const device = (host: string): string => `${this.folder}/lab/${host}/dev/drbd0`;
-    const own = { A: device('alpha'), B: device('beta'), UDRBD_LAB: `${this.folder}/lab` };
+    const device = (host: string): string => `${this.directory}/${host}/dev/drbd0`;
+    const own = { A: device('alpha'), B: device('beta'), UDRBD_LAB: this.directory };
     const env = {
       ...process.env,
       ...this.variables,
@@ -86,19 +85,6 @@ export class DeviceLab {
     return output.trim();
   }
   untilSays(script: string, wanted: RegExp): Promise<void> {
-    let last = '';
-    return until(
-      () => `${script} says ${last}`,
-      async () => wanted.test((last = (await this.attempt(script)).output)),
-    );
-  }
-  log(host: string): string {
-    return fs.readFileSync(`${this.folder}/lab/${host}/run/drbdd.log`, 'utf8');
-  }
-  untilLogged(host: string, wanted: RegExp): Promise<void> {
-    return until(`${host} logs ${wanted}`, () => wanted.test(this.log(host)));
-  }
-  pid(host: string): number {
-    return Number(fs.readFileSync(`${this.folder}/lab/${host}/run/drbdd.pid`, 'utf8'));
+    return untilMatches(wanted, async () => (await this.attempt(script)).output);
   }
 }

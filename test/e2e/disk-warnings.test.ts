@@ -3,8 +3,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { changeDisks } from '../../src/lab/disk-failures';
-import { deviceSocket, type LabHost } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
+import { type LabHost } from '../../src/lab/lab-host';
 import { lookAgain } from '../../src/lab/tell-daemon';
 import { withPrograms } from '../programs';
 import { until } from '../until';
@@ -47,7 +46,7 @@ withPromtool('a write that hangs fires DrbdIoHangs', async () => {
   const cases = [{ metrics: await exportedBy(cluster.host(0)), resource: 'r0', alerts: [] as string[] }];
   changeDisks(cluster.host(0), 'slow', undefined, 300_000);
   await lookAgain([cluster.host(0)]);
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+  const client = await cluster.open(0);
   const written = client.write(0, Buffer.alloc(4096, 1)).catch(() => undefined);
   cases.push({ metrics: await metricsWith('disk-hangs'), resource: 'r0', alerts: ['DrbdIoHangs'] });
   await cluster.kill(0);

@@ -1,7 +1,5 @@
 /** Peers that die, disks that go, hosts that disagree: what an administrator sees and what the data is afterwards. */
 import fs from 'node:fs';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
 import { Cluster } from './cluster';
 
@@ -10,14 +8,10 @@ beforeAll(async () => (cluster = await Cluster.ready(2)));
 afterAll(() => cluster.destroy());
 
 async function write(index: number, offset: number, fill: number, length = 256 * 1024): Promise<void> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), 0));
-  await client.write(offset, Buffer.alloc(length, fill));
-  await client.close();
+  await cluster.write(index, offset, Buffer.alloc(length, fill));
 }
 async function readByte(index: number, offset: number): Promise<number | undefined> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), 0));
-  const [byte] = await client.read(offset, 4096);
-  await client.close();
+  const [byte] = await cluster.read(index, offset, 4096);
   return byte;
 }
 function sameDisks(): boolean {
@@ -57,7 +51,7 @@ test('a Primary without its disk reads from and writes to the peer, and catches 
 });
 
 test('a device that is open for writing is not demoted', async () => {
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+  const client = await cluster.open(0);
   await client.write(0, Buffer.alloc(4096, 4));
   const { exitCode, stderr } = await cluster.ask(0, 'drbdadm', 'secondary', 'r0');
   expect(`${exitCode} ${stderr}`).toMatch(/^11 .*\(-12\) Device is held open by someone/s);

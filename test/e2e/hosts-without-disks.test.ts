@@ -2,7 +2,8 @@
  * What LINBIT's scenarios ask of hosts without disks when links are cut: quorum-check-quorumless, outdate-early,
  * outdate-not-all, quorum-suspend-failover-dless, autopromote, quorum-tiebreaker-flag.
  */
-import { block, outcome, QuickLab, well } from './quick-lab';
+import { block } from './lab-driver';
+import { outcome, QuickLab, well } from './quick-lab';
 import { playScenes, scene } from './scenes';
 
 const option = ['quorum=majority', 'on-no-quorum=io-error'];
@@ -29,7 +30,7 @@ scene('nobody is promoted whom the Primary has left', tie, async (lab) => {
   await lab.on('alpha', 'primary', 'r0');
   await lab.peer('alpha', 'disconnect', 'beta');
   await lab.peer('alpha', 'disconnect', 'gamma');
-  expect((await lab.ask('beta', 'primary', 'r0')).exitCode).toBe(17);
+  expect((await lab.drbdsetup('beta', 'primary', 'r0')).exitCode).toBe(17);
   await lab.on('alpha', 'secondary', 'r0');
   await lab.peer('alpha', 'connect', 'beta');
   await lab.peer('alpha', 'connect', 'gamma');
@@ -44,7 +45,7 @@ scene('leaving those who are gone already does not count as having outdated them
   }
   for (const peer of ['gamma', 'beta']) await lab.peer('alpha', 'disconnect', peer);
   await lab.on('alpha', 'secondary', 'r0');
-  expect((await lab.ask('alpha', 'primary', 'r0')).exitCode).toBe(11);
+  expect((await lab.drbdsetup('alpha', 'primary', 'r0')).exitCode).toBe(11);
   for (const peer of ['gamma', 'beta']) {
     await lab.peer('alpha', 'connect', peer);
     await lab.peer(peer, 'connect', 'alpha');
@@ -60,7 +61,7 @@ scene('who has not noticed that the Primary went on without him cannot be promot
   await client.write(4096, block(2));
   await client.close();
   await lab.until('gamma.alpha.peer-role=Secondary');
-  expect((await lab.ask('beta', 'primary', 'r0')).exitCode).toBe(17);
+  expect((await lab.drbdsetup('beta', 'primary', 'r0')).exitCode).toBe(17);
   await lab.until('beta.disk=Outdated');
   await lab.do('heal');
   await lab.peer('alpha', 'connect', 'beta');
@@ -74,11 +75,9 @@ scene(
   async (lab) => {
     await lab.resyncRate('250K');
     await lab.on('gamma', 'primary', 'r0');
-    await lab.write('gamma', 0, 1);
+    await lab.fill('gamma', 0, 1);
     await lab.do('cut', 'gamma', 'beta');
-    const client = await lab.open('gamma');
-    await client.write(0, Buffer.alloc(4 * 1024 * 1024, 3));
-    await client.close();
+    await lab.write('gamma', 0, Buffer.alloc(4 * 1024 * 1024, 3));
     await lab.do('cut', 'gamma', 'alpha');
     await lab.until('beta.alpha.replication=SyncTarget');
     await lab.do('heal', 'gamma', 'beta');
@@ -117,7 +116,7 @@ scene('a frozen Primary gives way to what a host without a disk has written sinc
   );
   const late = outcome(client.write(4096, block(2)));
   await lab.on('gamma', 'primary', 'r0');
-  await lab.write('gamma', 2, 3);
+  await lab.fill('gamma', 2, 3);
   await lab.do('heal', 'alpha', 'beta');
   expect(await late).toMatch('I/O error');
   await client.close();
@@ -131,17 +130,15 @@ scene('a frozen Primary gives way to what a host without a disk has written sinc
 const opened = new QuickLab({ hosts: 2, clients: 1, option });
 scene('a device can be opened as soon as its peer is gone, noticed or not', opened, async (lab) => {
   await lab.do('cut', 'alpha', 'beta');
-  const reader = await lab.open('alpha');
-  await reader.read(0, 4096);
-  await reader.close();
-  await lab.write('alpha', 0, 1);
+  await lab.read('alpha', 0, 4096);
+  await lab.fill('alpha', 0, 1);
   await lab.do('heal');
   await lab.until(...well);
   await lab.on('beta', 'primary', 'r0');
   await expect(lab.open('alpha')).rejects.toThrow('a peer is Primary');
   await lab.do('partition', 'alpha', 'gamma', '/', 'beta');
   await lab.until('alpha.beta.connection=Connecting', 'gamma.beta.connection=Connecting');
-  await lab.write('alpha', 0, 2);
+  await lab.fill('alpha', 0, 2);
   await lab.on('beta', 'secondary', 'r0');
   await lab.do('heal');
   await lab.until(...well);
@@ -169,7 +166,7 @@ for (const counts of ['no', 'yes'])
     await lab.until('gamma.alpha.connection=Connecting', 'gamma.delta.connection=Connecting');
     await lab.until(`beta.quorum=${counts === 'no'}`);
     await lab.on('alpha', 'secondary', 'r0');
-    expect(await outcome(lab.write('beta', 0, 1))).toMatch(counts === 'no' ? 'done' : 'no quorum');
+    expect(await outcome(lab.fill('beta', 0, 1))).toMatch(counts === 'no' ? 'done' : 'no quorum');
     await lab.do('heal');
     await lab.until(...well);
   });

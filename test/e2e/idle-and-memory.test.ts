@@ -1,8 +1,6 @@
 /** What a daemon costs: wake-ups of an idle one, memory of one that replicates. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { pause } from '../until';
 import { Cluster } from './cluster';
 
@@ -50,7 +48,7 @@ test('replicating large and small writes takes less than 170 MiB', async () => {
     await cluster.run(0, 'drbdadm', 'primary', 'r0');
     // A client has one request under way.
     const writer = async (place: number): Promise<void> => {
-      const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+      const client = await cluster.open(0);
       for (const [size, rounds] of [
         [MiB, 40],
         [4096, 200],

@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import path from 'node:path';
-import { hostEnvironment } from '../../src/lab/lab-host';
 import { Cluster } from './cluster';
 
 let cluster: Cluster;
@@ -23,7 +22,7 @@ afterAll(() => cluster.destroy());
 /** Which of the signals ended a command that had begun to speak, or what it said when none did. */
 async function endedBy(script: string, ...signals: readonly NodeJS.Signals[]): Promise<unknown> {
   const child = spawn('/bin/sh', ['-c', script], {
-    env: hostEnvironment(cluster.host(0), cluster.lab.configFile),
+    env: cluster.env(0),
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let complaint = '';
@@ -52,7 +51,7 @@ test('a back end that is another program has the default actions, and outlives a
   const script = `#!/bin/sh\nset -- $(cat /proc/$$/stat)\nshift 32\necho "$$ $1"\nexec sleep 60\n`;
   fs.writeFileSync(program, script, { mode: 0o755 });
   const child = spawn('/bin/sh', ['-c', `trap '' HUP; exec drbdadm -s ${program} wait-connect r0`], {
-    env: hostEnvironment(cluster.host(0), cluster.lab.configFile),
+    env: cluster.env(0),
     stdio: ['ignore', 'pipe', 'ignore'],
   });
   const [said] = (await once(child.stdout, 'data')) as [Buffer];

@@ -62,7 +62,7 @@ test('acknowledged writes survive kill -9 of both daemons', async () => {
       await cluster.untilDisks(0, 'UpToDate/UpToDate');
       await cluster.untilDisks(1, 'UpToDate/UpToDate');
       await cluster.run(primary, 'drbdadm', 'primary', 'r0');
-      const reader = await NbdClient.open(deviceSocket(cluster.host(primary), 0));
+      const reader = await cluster.open(primary);
       for (const [index, version] of ledger.acknowledged) {
         const found = await reader.read(index * BLOCK, BLOCK);
         const allowed = [version, ...(ledger.pending.get(index) ?? [])];

@@ -19,7 +19,7 @@ test('a command finds the lab, its exit code is that of the run, and what is lef
     udrbd lab start alpha
     udrbd lab wait --for disk=UpToDate --for beta.role=Primary
     exit 5`;
-  const { code, text } = await user.lab('run', '--artifacts', kept, '--', 'sh', '-c', script);
+  const { code, text } = await user.attempt('run', '--artifacts', kept, '--', 'sh', '-c', script);
   expect(`${code} ${text}`).toMatch(/^5 /);
   const read = (name: string): string => fs.readFileSync(path.join(kept, name), 'utf8');
   expect(fs.readdirSync(kept).sort()).toEqual(
@@ -35,7 +35,7 @@ test('a handler knows the lab, its host and its device', async () => {
   const said = path.join(user.folder, 'said');
   const handler = `handlers.disconnected=echo $UDRBD_LAB $__DRBD_NODE__ $UDRBD_DEVICE >>${said}`;
   const command = `udrbd lab kill beta; until [ -s ${said} ]; do sleep 0.1; done; echo $UDRBD_LAB`;
-  const { code, text } = await user.lab('run', '--option', handler, '--', 'sh', '-c', command);
+  const { code, text } = await user.attempt('run', '--option', handler, '--', 'sh', '-c', command);
   const [lab = ''] = text.split('\n').slice(-2);
   expect(code).toBe(0);
   expect(fs.readFileSync(said, 'utf8')).toBe(
@@ -74,12 +74,12 @@ test('what cannot be is said in one sentence, and what is not there is taken dow
     text: expect.stringMatching(/^udrbd: Cannot create a lab in \/proc\/nohome\/[^\n]*--dir\.\n$/) as string,
   });
   expect(await endOf(user.start(['down'], nohome))).toEqual({ code: 0, text: '' });
-  expect(await user.lab('down', 'nothing')).toEqual({ code: 0, text: '' });
-  expect(await user.lab('run', '--hosts', '1', '--', 'no-such-program')).toEqual({
+  expect(await user.attempt('down', 'nothing')).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('run', '--hosts', '1', '--', 'no-such-program')).toEqual({
     code: 127,
     text: 'udrbd: no-such-program: command not found\n',
   });
-  expect(await user.lab('status', 'nothing')).toEqual({
+  expect(await user.attempt('status', 'nothing')).toEqual({
     code: 1,
     text: "udrbd: There is no lab 'nothing': 'udrbd lab up nothing' makes one.\n",
   });

@@ -2,8 +2,10 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { defaultDirectory } from '../../src/lab/places';
 import { Running } from '../running';
 import { daemonsBelow } from './cluster';
+import { LabDriver } from './lab-driver';
 
 export const program = path.resolve(__dirname, '../../bin/udrbd');
 
@@ -13,28 +15,29 @@ export interface Ended {
 }
 export const endOf = async (run: Running): Promise<Ended> => ({ code: await run.status, text: run.output });
 
-export class LabUser {
+export class LabUser extends LabDriver {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-user-'));
-  readonly env: NodeJS.ProcessEnv = { ...process.env, XDG_STATE_HOME: this.folder, TMPDIR: this.folder };
+  private readonly variables = { ...process.env, XDG_STATE_HOME: this.folder, TMPDIR: this.folder };
+  protected readonly directory = defaultDirectory(this.variables);
 
   /** Any program, in the user's folder. */
-  run(words: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
+  spawn(words: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
     return new Running(words, {
       cwd: this.folder,
-      env: { ...this.env, ...env },
+      env: { ...this.variables, ...env },
       stdio: ['ignore', 'pipe', 'pipe'],
     });
   }
   start(words: readonly string[], env: NodeJS.ProcessEnv = {}): Running {
-    return this.run([process.execPath, program, 'lab', ...words], env);
+    return this.spawn([process.execPath, program, 'lab', ...words], env);
   }
   /** Runs `udrbd lab ...` to its end. */
-  lab(...words: readonly string[]): Promise<Ended> {
+  attempt(...words: readonly string[]): Promise<Ended> {
     return endOf(this.start(words));
   }
   /** What a command says that has to succeed. */
   async must(...words: readonly string[]): Promise<string> {
-    const { code, text } = await this.lab(...words);
+    const { code, text } = await this.attempt(...words);
     if (code !== 0) throw new Error(`udrbd lab ${words.join(' ')}: exit code ${code}\n${text}`);
     return text;
   }

@@ -11,24 +11,24 @@ afterEach(() => expect(daemonsBelow(folder)).toEqual([]));
 afterAll(() => user.leave());
 
 test('up, exec, status, down', async () => {
-  const up = await user.lab('up', '--hosts', '3', '--size', '8M', '--dir', dir);
+  const up = await user.attempt('up', '--hosts', '3', '--size', '8M', '--dir', dir);
   expect(`${up.code} ${up.text}`).toMatch(/^0 Hosts: alpha beta gamma\./);
-  const status = await user.lab('exec', '--dir', dir, 'alpha', '--', 'drbdadm', 'status');
+  const status = await user.attempt('exec', '--dir', dir, 'alpha', '--', 'drbdadm', 'status');
   expect(status.code).toBe(0);
   expect(status.text).toMatch(
     /r0 role:Secondary\n {2}disk:UpToDate open:no\n {2}beta role:Secondary\n {4}peer-disk:UpToDate\n {2}gamma role:Secondary\n {4}peer-disk:UpToDate/,
   );
-  expect((await user.lab('exec', '--dir', dir, 'beta', '--', 'sh', '-c', 'exit 7')).code).toBe(7);
-  expect(await user.lab('exec', '--dir', dir, 'delta', 'true')).toMatchObject({
+  expect((await user.attempt('exec', '--dir', dir, 'beta', '--', 'sh', '-c', 'exit 7')).code).toBe(7);
+  expect(await user.attempt('exec', '--dir', dir, 'delta', 'true')).toMatchObject({
     code: 1,
     text: `udrbd: There is no host 'delta' in the lab in ${dir}. Its hosts are: alpha beta gamma\n`,
   });
-  expect((await user.lab('status', '--dir', dir)).text).toMatch(
+  expect((await user.attempt('status', '--dir', dir)).text).toMatch(
     /alpha 127\.[\d.]+:7788 daemon \d+\n {2}r0 role/,
   );
-  expect(await user.lab('down', '--dir', dir)).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('down', '--dir', dir)).toEqual({ code: 0, text: '' });
   expect(fs.readdirSync(folder)).toEqual([]);
-  expect((await user.lab('status', '--dir', dir)).text).toMatch(/There is no lab in/);
+  expect((await user.attempt('status', '--dir', dir)).text).toMatch(/There is no lab in/);
 });
 
 test('interrupted while coming up, nothing is left', async () => {

@@ -3,8 +3,6 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { until } from '../until';
 import { Cluster, daemonsBelow } from './cluster';
@@ -36,7 +34,7 @@ class Ending {
     return new Ending(cluster, cluster.daemon(0));
   }
   get log(): string {
-    return fs.readFileSync(path.join(this.cluster.host(0).runDirectory, 'drbdd.log'), 'utf8');
+    return this.cluster.log(0);
   }
   ask(): void {
     process.kill(this.pid, 'SIGTERM');
@@ -115,7 +113,7 @@ onMachine('asked again it does not wait, and what the file system kept is on dis
 test('an NBD client is waited for until it has flushed what it wrote', async () => {
   const host = await Ending.start('no', 600);
   try {
-    const client = await NbdClient.open(deviceSocket(host.cluster.host(0), 0));
+    const client = await host.cluster.open(0);
     await client.write(0, DATA.subarray(0, MiB));
     host.ask();
     await host.says('r0/0: an NBD client that has not flushed what it wrote');
@@ -131,7 +129,7 @@ test('an NBD client is waited for until it has flushed what it wrote', async () 
 test('a client that never flushes is waited for no longer than was stated', async () => {
   const host = await Ending.start('no', 1);
   try {
-    const client = await NbdClient.open(deviceSocket(host.cluster.host(0), 0));
+    const client = await host.cluster.open(0);
     await client.write(0, DATA.subarray(0, MiB));
     host.ask();
     await host.over();

@@ -5,7 +5,6 @@ import path from 'node:path';
 import { whatIsMissing as whatBlockDevicesMiss } from '../../src/daemon/block-device/block-device-settings';
 import { labConfiguration } from '../../src/lab/lab-configuration';
 import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { Cluster } from './cluster';
 
@@ -87,14 +86,6 @@ const nbd = (script: string): string =>
     '-c',
     `import nbd\nh = nbd.NBD()\nh.connect_unix(${JSON.stringify(deviceSocket(cluster.host(0), 0))})\n${script}\nh.shutdown()`,
   );
-async function withClient<T>(work: (client: NbdClient) => Promise<T>): Promise<T> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
-  try {
-    return await work(client);
-  } finally {
-    await client.close();
-  }
-}
 function readLoop(loop: string, offset: number, length: number): Buffer {
   const fd = fs.openSync(loop, 'r');
   const found = Buffer.alloc(length);
@@ -105,7 +96,7 @@ function readLoop(loop: string, offset: number, length: number): Buffer {
 
 onMachine('the device has the sectors of the disks, and what is written reaches both', async () => {
   expect(nbd('print(h.get_block_size(nbd.SIZE_MINIMUM))')).toBe('4096');
-  await withClient((client) => client.write(4096, Buffer.alloc(MiB, 0x5a)));
+  await cluster.write(0, 4096, Buffer.alloc(MiB, 0x5a));
   for (const loop of loops) expect(readLoop(loop, 4096, MiB).equals(Buffer.alloc(MiB, 0x5a))).toBe(true);
 });
 
@@ -117,7 +108,7 @@ onMachine('the device has the sectors of the disks, and what is written reaches 
 });
 
 onMachine('discards reach the files below, and what is not aligned is zeroed', async () => {
-  await withClient((client) => client.write(4 * MiB, Buffer.alloc(4 * MiB, 0x77)));
+  await cluster.write(0, 4 * MiB, Buffer.alloc(4 * MiB, 0x77));
   for (const loop of loops) sh('blockdev', '--flushbufs', loop);
   const used = (): readonly number[] => images.map((image) => fs.statSync(image).blocks * 512);
   const before = used();
@@ -133,13 +124,13 @@ onMachine(
   'a disk that cannot keep what it took is detached; the Primary goes on with that of its peer',
   async () => {
     const data = Buffer.alloc(12 * MiB, 0x11);
-    await withClient(async (client) => {
+    await cluster.withDevice(0, async (client) => {
       for (let offset = 0; offset < data.length; offset += MiB)
         await client.write(offset, data.subarray(offset, offset + MiB));
       await client.flush();
     });
     await cluster.untilDisks(0, 'Diskless/UpToDate');
-    const found = await withClient((client) => client.read(0, data.length));
+    const found = await cluster.read(0, 0, data.length);
     expect(found.equals(data)).toBe(true);
   },
 );

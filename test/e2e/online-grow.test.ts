@@ -1,7 +1,5 @@
 /** Backing disks become larger while everything runs (engine.md 9.9). */
 import fs from 'node:fs';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { Cluster } from './cluster';
 
 const MiB = 1024 * 1024;
@@ -9,21 +7,12 @@ let cluster: Cluster;
 beforeAll(async () => (cluster = await Cluster.ready(2)));
 afterAll(() => cluster.destroy());
 
-async function exportedSize(index: number): Promise<number> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), 0));
-  const { size } = client;
-  await client.close();
-  return size;
-}
+const exportedSize = (index: number): Promise<number> => cluster.withDevice(index, async ({ size }) => size);
 async function write(offset: number, fill: number): Promise<void> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
-  await client.write(offset, Buffer.alloc(MiB, fill));
-  await client.close();
+  await cluster.write(0, offset, Buffer.alloc(MiB, fill));
 }
 async function expectFill(index: number, offset: number, fill: number): Promise<void> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), 0));
-  const found = await client.read(offset, MiB);
-  await client.close();
+  const found = await cluster.read(index, offset, MiB);
   expect(found.equals(Buffer.alloc(MiB, fill))).toBe(true);
 }
 

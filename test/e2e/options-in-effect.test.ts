@@ -2,8 +2,6 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import { labConfiguration } from '../../src/lab/lab-configuration';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { withPrograms } from '../programs';
 import { Cluster } from './cluster';
@@ -21,8 +19,7 @@ beforeAll(async () => {
 afterAll(() => cluster.destroy());
 
 async function adjust(from: string, to: string): Promise<void> {
-  const { configFile } = cluster.lab;
-  fs.writeFileSync(configFile, fs.readFileSync(configFile, 'utf8').replace(from, to));
+  cluster.editConfig(from, to);
   await cluster.run(0, 'drbdadm', 'adjust', 'r0');
 }
 
@@ -45,7 +42,7 @@ test('with more al-extents, writes to 70 extents no longer write the activity lo
     Number(/al-writes:(\d+)/.exec(await cluster.run(0, 'drbdsetup', 'status', '-v', '-s', 'r0'))?.[1]);
   async function logWritesOfRound(): Promise<number> {
     const before = await logWrites();
-    const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+    const client = await cluster.open(0);
     for (let extent = 0; extent < 70; extent++) await client.write(extent * 4 * MiB, Buffer.alloc(4096, 1));
     await client.close();
     return (await logWrites()) - before;

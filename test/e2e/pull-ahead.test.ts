@@ -3,9 +3,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { deviceSocket, type LabHost } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
-import { makeReady } from '../../src/lab/ready-cluster';
+import { type LabHost } from '../../src/lab/lab-host';
 import { reportMissing } from '../programs';
 import { hasOpenssl, makeCertificates } from '../security/certificates';
 import { until } from '../until';
@@ -43,8 +41,7 @@ beforeAll(async () => {
   makeCertificates(path.join(folder, 'tls'), [
     { name: 'both', names: ['DNS:alpha', 'DNS:beta'], usage: ['serverAuth', 'clientAuth'] },
   ]);
-  cluster = await Cluster.create(2, configuration);
-  await makeReady(cluster.lab);
+  cluster = await Cluster.ready(2, configuration);
 });
 afterAll(async () => {
   if (!hasOpenssl) return;
@@ -53,7 +50,7 @@ afterAll(async () => {
 });
 
 async function write(data: Buffer): Promise<void> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+  const client = await cluster.open(0);
   for (let at = 0; at < data.length; at += MiB) await client.write(at, data.subarray(at, at + MiB));
   await client.close();
 }

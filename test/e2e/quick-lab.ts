@@ -8,12 +8,11 @@ import path from 'node:path';
 import { forgetConnections } from '../../src/drbdsetup/connections';
 import { labCommand } from '../../src/lab/commands/lab-command';
 import { askDaemon, drbdadm } from '../../src/lab/in-this-process';
-import { destroyLab, type Lab, loadLab } from '../../src/lab/lab';
-import { deviceSocket, disksOf, type LabHost } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
+import { destroyLab } from '../../src/lab/lab';
+import { disksOf } from '../../src/lab/lab-host';
 import { newLab, type Wishes } from '../../src/lab/new-lab';
 import { type Answer } from '../../src/lab/run-on-host';
-import { until } from '../until';
+import { block, type Host, LabDriver } from './lab-driver';
 
 const MiB = 1024 * 1024;
 const BLOCK = 4096;
@@ -21,7 +20,6 @@ const BLOCK = 4096;
 const patience = ['ping-int=1', 'ping-timeout=30', 'connect-int=1', 'socket-check-timeout=1'];
 const plain: Wishes = { hosts: 3, clients: 0, resources: 1, volumes: 1, size: 8 * MiB, option: [] };
 
-export const block = (fill: number): Buffer => Buffer.alloc(BLOCK, fill);
 /** A lab where all is as it should be. */
 export const well = ['connection=Connected', 'replication=Established', 'disk=UpToDate', 'quorum=true'];
 /** What a write has come to: `done`, or the reason why not. */
@@ -31,20 +29,23 @@ export const outcome = (write: Promise<unknown>): Promise<string> =>
     (error: Error) => error.message,
   );
 
-export class QuickLab {
-  private directory: string | undefined;
+export class QuickLab extends LabDriver {
+  /** Empty until the lab is up. */
+  protected directory = '';
   /** How long the log of each host was when the scene began. */
   private logged: ReadonlyMap<string, number> = new Map();
 
   constructor(
     private readonly wishes: Partial<Wishes> = {},
     private readonly parent?: string,
-  ) {}
+  ) {
+    super();
+  }
 
   /** It comes up with its first scene. */
   async beginScene(): Promise<void> {
-    if (this.directory === undefined) await this.up();
-    this.logged = new Map(this.lab.hosts.map(({ name }) => [name, this.wholeLog(name).length]));
+    if (this.directory === '') await this.up();
+    this.logged = new Map(this.lab.hosts.map(({ name }) => [name, super.log(name).length]));
   }
   /** Makes this the lab of a whole test file: each test begins when all is well, with alpha as Primary. */
   serveEachTest(): void {
@@ -62,42 +63,28 @@ export class QuickLab {
     this.directory = directory;
   }
   async down(): Promise<void> {
-    if (this.directory === undefined) return;
+    if (this.directory === '') return;
     await destroyLab(this.lab);
     fs.rmdirSync(path.dirname(this.directory));
-  }
-  private get lab(): Lab {
-    const lab = loadLab(this.directory ?? '');
-    if (lab === undefined) throw new Error('the lab is not up');
-    return lab;
-  }
-  get configFile(): string {
-    return this.lab.configFile;
-  }
-  host(name: string): LabHost {
-    const host = this.lab.hosts.find((one) => one.name === name);
-    if (host === undefined) throw new Error(`no host ${name}`);
-    return host;
   }
 
   /** `udrbd lab COMMAND ...` */
   async do(command: string, ...words: readonly string[]): Promise<void> {
-    await labCommand().parseAsync([command, '--dir', this.directory ?? '', ...words], { from: 'user' });
+    await labCommand().parseAsync([command, '--dir', this.directory, ...words], { from: 'user' });
   }
   until(...conditions: readonly string[]): Promise<void> {
     return this.do('wait', '--timeout', '60s', ...conditions.flatMap((condition) => ['--for', condition]));
   }
   /** drbdsetup on that host, whatever comes of it. */
-  ask(host: string, ...words: readonly string[]): Promise<Answer> {
+  drbdsetup(host: string, ...words: readonly string[]): Promise<Answer> {
     return askDaemon(this.lab, this.host(host), ...words);
   }
   /** The same, and it has to succeed. */
   async on(host: string, ...words: readonly string[]): Promise<string> {
-    return output(await this.ask(host, ...words), `${host}: drbdsetup ${words.join(' ')}`);
+    return this.outputOf(await this.drbdsetup(host, ...words), host, ['drbdsetup', ...words]);
   }
   async drbdadm(host: string, ...words: readonly string[]): Promise<string> {
-    const answer = await drbdadm(this.lab, this.host(host), ...words);
-    return output(answer, `${host}: drbdadm ${words.join(' ')}`);
+    return this.outputOf(await drbdadm(this.lab, this.host(host), ...words), host, ['drbdadm', ...words]);
   }
   /** `connect`, `disconnect` and others that one host does to another. */
   peer(host: string, command: string, peer: string, ...words: readonly string[]): Promise<string> {
@@ -113,17 +100,8 @@ export class QuickLab {
         await this.peer(host, 'peer-device-options', peer, '--c-plan-ahead=0', `--resync-rate=${rate}`);
   }
 
-  open(host: string, minor = 0): Promise<NbdClient> {
-    return NbdClient.open(deviceSocket(this.host(host), minor));
-  }
-  /** Opens the device for one write to that block. */
-  async write(host: string, at: number, fill: number, minor = 0): Promise<void> {
-    const client = await this.open(host, minor);
-    try {
-      await client.write(at * BLOCK, block(fill));
-    } finally {
-      await client.close();
-    }
+  fill(host: string, blockIndex: number, value: number, minor = 0): Promise<void> {
+    return this.write(host, blockIndex * BLOCK, block(value), minor);
   }
   /** What the first blocks of a host's own disk hold, whatever the device would say. */
   onDisk(host: string, count: number): readonly (number | undefined)[] {
@@ -142,29 +120,10 @@ export class QuickLab {
   }
   /** From now on the configuration gives that host no disk. */
   giveUpDisk(host: string): void {
-    const { configFile } = this.lab;
-    const text = fs.readFileSync(configFile, 'utf8');
-    const instead = (disk: string): string => (disk.includes(`/${host}/`) ? 'none' : disk);
-    fs.writeFileSync(configFile, text.replace(/(?<=\bdisk )"[^"]*"/g, instead));
-  }
-
-  private wholeLog(host: string): string {
-    return fs.readFileSync(path.join(this.host(host).runDirectory, 'drbdd.log'), 'utf8');
+    this.editConfig(new RegExp(`\\bdisk "[^"]*/${host}/[^"]*"`, 'g'), 'disk none');
   }
   /** Since this scene began. */
-  log(host: string): string {
-    return this.wholeLog(host).slice(this.logged.get(host) ?? 0);
+  override log(host: Host): string {
+    return super.log(host).slice(this.logged.get(this.host(host).name));
   }
-  logs(): string {
-    if (this.directory === undefined) return '';
-    return this.lab.hosts.map(({ name }) => `--- ${name}\n${this.log(name)}`).join('\n');
-  }
-  untilLogged(host: string, what: RegExp): Promise<void> {
-    return until(`${host} logs ${what}`, () => what.test(this.log(host)));
-  }
-}
-
-function output({ exitCode, stdout, stderr }: Answer, what: string): string {
-  if (exitCode !== 0) throw new Error(`${what}: exit code ${exitCode}\n${stdout}${stderr}`);
-  return stdout;
 }

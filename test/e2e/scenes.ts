@@ -29,7 +29,7 @@ async function playOne({ lab, play }: Scene): Promise<void> {
     await lab.beginScene();
     await Promise.race([play(lab), stuck]);
   } catch (error) {
-    throw new Error(`${error instanceof Error ? error.message : String(error)}\n${lab.logs()}`, {
+    throw new Error(`${error instanceof Error ? error.message : String(error)}\n${lab.logs(Infinity)}`, {
       cause: error,
     });
   } finally {

@@ -7,13 +7,13 @@ import {
   scrubFileOf,
   scrubFolderOf,
 } from '../../src/control/scrub/records';
-import { hostEnvironment } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { type Report } from '../../src/udrbd/scrub/report';
 import { isRelease } from '../depth';
 import { Running } from '../running';
 import { until } from '../until';
-import { block, QuickLab, well } from './quick-lab';
+import { block } from './lab-driver';
+import { QuickLab, well } from './quick-lab';
 
 const [BLOCK, BLOCKS, ROT] = [4096, 2048, 0xee];
 const HOSTS = ['alpha', 'beta', 'gamma'] as const;
@@ -21,7 +21,7 @@ const lab = new QuickLab({ size: (BLOCKS + 256) * BLOCK, option: ['verify-alg=sh
 jest.setTimeout(120_000);
 
 const start = (host: string, script: string): Running =>
-  new Running(['sh', '-c', `exec ${script}`], { env: hostEnvironment(lab.host(host), lab.configFile) });
+  new Running(['sh', '-c', `exec ${script}`], { env: lab.env(host) });
 const run = (host: string, script: string) => start(host, script).ended();
 
 const rot = (host: string, at: number, fill = ROT): void => lab.damage(host, [at], fill);
@@ -61,7 +61,7 @@ test('a node that was away learns of a finding, and its timer sees that a write 
   await lab.drbdadm('gamma', 'up', 'r0');
   await untilWhy('gamma', (text) => text.includes('disks differ'));
   await lab.until(...well);
-  await lab.write('alpha', 4, 1);
+  await lab.fill('alpha', 4, 1);
   // The timer's command scrubs only on the Primary, and elsewhere looks at what was found.
   expect(await run('gamma', 'udrbd scrub --every 30 -- r0')).toMatchObject({
     status: 0,
@@ -127,7 +127,7 @@ test('damage that resyncs have copied to every disk is reported on every node, u
   const accept = 'udrbd scrub r0 --repair --keep alpha --only 40960+4096';
   await untilWhy('beta', (text) => text.includes('damage on every disk') && text.includes(accept));
   expect((await run('beta', accept)).status).toBe(0);
-  await lab.write('alpha', 10, 1);
+  await lab.fill('alpha', 10, 1);
   for (const host of HOSTS) await untilWhy(host, (text) => !text.includes('scrub'));
 });
 

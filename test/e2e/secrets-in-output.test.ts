@@ -7,7 +7,7 @@ import { runDrbdadm } from '../../src/drbdadm/run';
 import { secretsRemoved } from '../../src/language/masked-secrets';
 import { askDaemon } from '../../src/lab/in-this-process';
 import { labConfiguration } from '../../src/lab/lab-configuration';
-import { hostEnvironment, programDirectory } from '../../src/lab/lab-host';
+import { programDirectory } from '../../src/lab/lab-host';
 import { drbdsetupCommandNames } from '../../src/options/catalogue';
 import { Cluster } from './cluster';
 
@@ -27,7 +27,7 @@ afterAll(() => cluster.destroy());
 async function shows(...words: readonly string[]): Promise<boolean> {
   let text = '';
   const say = (more: string): void => void (text += more);
-  const env = hostEnvironment(cluster.host(0), cluster.lab.configFile);
+  const env = cluster.env(0);
   await runDrbdadm(words, {
     stdout: say,
     stderr: say,

@@ -4,8 +4,7 @@ import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { type LabHost, deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
+import { type LabHost } from '../../src/lab/lab-host';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { withPrograms } from '../programs';
@@ -19,7 +18,7 @@ test('a device of this host is a disk without any block device', async () => {
   const cluster = await Cluster.ready(2);
   try {
     await cluster.run(0, 'drbdadm', 'primary', 'r0');
-    const lower = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+    const lower = await cluster.open(0);
     const { size } = lower;
     // Meta-data as drbdmeta makes it, on a file of the device's size, brought in through the device.
     const file = path.join(cluster.host(0).directory, 'upper');
@@ -36,7 +35,7 @@ test('a device of this host is a disk without any block device', async () => {
     await upper('attach', '10', '/dev/drbd0', '/dev/drbd0', 'internal');
     await upper('primary', 'upper', '--force');
     const data = randomBytes(MiB);
-    const client = await NbdClient.open(deviceSocket(cluster.host(0), 10));
+    const client = await cluster.open(0, 10);
     await client.write(3 * MiB, data);
     await client.flush();
     expect((await client.read(3 * MiB, MiB)).equals(data)).toBe(true);
@@ -138,15 +137,13 @@ onMachine('three sites through drbdadm, and the upper resource moves with the lo
     // Also on beta, where the upper resource has to be down.
     for (const index of [0, 1, 2]) await on(index, 'drbdadm', 'why', '--check');
     const data = randomBytes(MiB);
-    const client = await NbdClient.open(deviceSocket(cluster.host(0), 10));
+    const client = await cluster.open(0, 10);
     await on(0, 'drbdd', '--reload');
     await client.write(MiB, data);
     await client.flush();
     await client.close();
     await cluster.crash(0);
-    const again = await NbdClient.open(deviceSocket(cluster.host(0), 10));
-    expect((await again.read(MiB, MiB)).equals(data)).toBe(true);
-    await again.close();
+    expect((await cluster.read(0, MiB, MiB, 10)).equals(data)).toBe(true);
     expect((await on(0, 'drbdadm', '-S', 'role', 'upper')).trim()).toBe('Primary');
     await untilSaid(2, 'upper', 'UpToDate/UpToDate');
     await untilSaid(0, 'r0', 'UpToDate/UpToDate');
@@ -158,9 +155,7 @@ onMachine('three sites through drbdadm, and the upper resource moves with the lo
     await on(1, 'sh', '-c', advice);
     await untilSaid(2, 'upper', 'UpToDate/UpToDate');
     await on(1, 'drbdadm', '-S', 'primary', 'upper');
-    const second = await NbdClient.open(deviceSocket(cluster.host(1), 10));
-    expect((await second.read(MiB, MiB)).equals(data)).toBe(true);
-    await second.close();
+    expect((await cluster.read(1, MiB, MiB, 10)).equals(data)).toBe(true);
     expect(
       fs
         .readFileSync(cluster.host(2).disk)

@@ -13,7 +13,7 @@ afterAll(() => user.leave());
 const searchPath = `${root}/bin:${path.dirname(process.execPath)}:${process.env.PATH ?? ''}`;
 /** Runs a script as CI does: it ends with the first command that fails. */
 const bash = (script: string, env: NodeJS.ProcessEnv = {}): Promise<Ended> =>
-  endOf(user.run(['bash', '-eo', 'pipefail', '-c', script], { PATH: searchPath, ...env }));
+  endOf(user.spawn(['bash', '-eo', 'pipefail', '-c', script], { PATH: searchPath, ...env }));
 
 describe('the page on testing your software', () => {
   const blocks = [

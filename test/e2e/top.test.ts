@@ -5,8 +5,7 @@ import path from 'node:path';
 import { ControlServer } from '../../src/control/channel/server';
 import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
 import { ConnectionState } from '../../src/control/contract/states';
-import { deviceSocket, hostEnvironment, programDirectory } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
+import { programDirectory } from '../../src/lab/lab-host';
 import { sampleSnapshot } from '../control/sample-snapshot';
 import { until } from '../until';
 import { Cluster } from './cluster';
@@ -90,7 +89,7 @@ inTerminal('a fail-over', () => {
   const terminals = new Map<80 | 200, Terminal>();
   beforeAll(async () => {
     cluster = await Cluster.ready(2);
-    const env = { ...hostEnvironment(cluster.host(1), cluster.lab.configFile) };
+    const env = cluster.env(1);
     for (const columns of [80, 200] as const)
       terminals.set(columns, new Terminal(columns, 30, env, [drbdadm, 'top', '--lab']));
   });
@@ -107,7 +106,7 @@ inTerminal('a fail-over', () => {
   };
 
   test('who has the device open, who is gone, who took over, and how both hosts are linked', async () => {
-    const client = await NbdClient.open(deviceSocket(cluster.host(0), 0));
+    const client = await cluster.open(0);
     await client.write(0, Buffer.alloc(4096, 1));
     await shown(
       /alpha r0 +Primary +yes +UpToDate +1\/1 +ok\n.* beta +r0 +Secondary .* 1\/1 alpha +ok/,
@@ -145,7 +144,7 @@ inTerminal('a fail-over', () => {
   });
 
   test('status points to why on a terminal, and says to a pipe what it always said', async () => {
-    const env = hostEnvironment(cluster.host(1), cluster.lab.configFile);
+    const env = cluster.env(1);
     const shell = new Terminal(90, 20, env, ['/bin/sh', '-c', `'${drbdadm}' status; read -r _`]);
     try {
       await shell.shows(/alpha connection:Connecting[^]*'drbdadm why r0' explains the cause/);

@@ -8,15 +8,11 @@ let cluster: Cluster;
 let calls = '';
 beforeAll(async () => {
   cluster = await Cluster.ready(2);
-  const { configFile } = cluster.lab;
-  calls = path.join(path.dirname(configFile), 'calls');
+  calls = path.join(cluster.lab.directory, 'calls');
   const note = (name: string): string => `${name} "echo ${name} $__DRBD_NODE__ >> ${calls}";`;
   const handlers = `handlers { fence-peer "exit 4"; ${note('unfence-peer')} ${note('after-resync-target')} }`;
-  const text = fs.readFileSync(configFile, 'utf8');
-  fs.writeFileSync(
-    configFile,
-    text.replace('protocol C;', 'protocol C; fencing resource-only;').replace('net {', `${handlers} net {`),
-  );
+  cluster.editConfig('protocol C;', 'protocol C; fencing resource-only;');
+  cluster.editConfig('net {', `${handlers} net {`);
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
 });
 afterAll(() => cluster.destroy());
@@ -35,9 +31,7 @@ test.each([
 });
 
 test('without fencing nobody does', async () => {
-  const { configFile } = cluster.lab;
-  const text = fs.readFileSync(configFile, 'utf8');
-  fs.writeFileSync(configFile, text.replace('fencing resource-only;', 'fencing dont-care;'));
+  cluster.editConfig('fencing resource-only;', 'fencing dont-care;');
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
   await cluster.run(1, 'drbdadm', 'invalidate', 'r0');
   await until('the end', () => fs.readFileSync(calls, 'utf8').includes('after-resync-target'));

@@ -1,10 +1,10 @@
 /** `drbdadm why` where hosts and disks are refused, where one resync waits for another, and where a host is alone in doubt. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { deviceSocket, type LabHost } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
+import { type LabHost } from '../../src/lab/lab-host';
 import { until } from '../until';
 import { Cluster } from './cluster';
+import { untilMatches } from './lab-driver';
 
 const MiB = 1024 * 1024;
 const slow = 'c-max-rate 250k; c-min-rate 250k; resync-rate 250k;';
@@ -62,13 +62,8 @@ afterAll(() => cluster.destroy());
 /** What it says without line breaks, so that the width of the text does not matter. */
 const why = async (index: number, resource: Resource): Promise<string> =>
   (await drbdadm(index, 'why', resource)).replaceAll(/\s+/g, ' ');
-const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> => {
-  let last = '';
-  return until(
-    () => `${wanted.source} in: ${last}`,
-    async () => wanted.test((last = await why(index, resource))),
-  );
-};
+const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> =>
+  untilMatches(wanted, () => why(index, resource));
 const WELL = /all is as it should be/;
 
 /** Both connect with other settings; what is configured is back after `check`. */
@@ -99,9 +94,7 @@ test('another secret, or a secret on one host only', async () => {
 test('a Primary whose peer has newer data', async () => {
   for (const index of [0, 1]) await drbdadm(index, 'disconnect', 'refused');
   await drbdadm(1, 'primary', '--force', 'refused');
-  const client = await NbdClient.open(deviceSocket(cluster.host(1), minorOf('refused')));
-  await client.write(0, Buffer.alloc(4096, 1));
-  await client.close();
+  await cluster.write(1, 0, Buffer.alloc(4096, 1), minorOf('refused'));
   await drbdadm(1, 'secondary', 'refused');
   await drbdadm(0, 'primary', '--force', 'refused');
   for (const index of [0, 1]) await drbdadm(index, 'connect', 'refused');
@@ -117,7 +110,7 @@ test('a Primary whose peer has newer data', async () => {
 });
 
 test('a device that a peer reads, and old data beside no disk', async () => {
-  const client = await NbdClient.open(deviceSocket(cluster.host(1), minorOf('refused')));
+  const client = await cluster.open(1, minorOf('refused'));
   await client.read(0, 4096);
   expect((await cluster.ask(0, 'drbdadm', 'primary', 'refused')).exitCode).not.toBe(0);
   expect(await why(0, 'refused')).toMatch(

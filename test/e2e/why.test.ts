@@ -1,11 +1,10 @@
 /** `drbdadm why` in each state that it explains: played on real hosts, and mended by the commands that it names. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { deviceSocket, type LabHost } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
-import { until } from '../until';
+import { type LabHost } from '../../src/lab/lab-host';
 import { complaintOfPromtool, exportedBy, hasPromtool } from './alerts';
 import { Cluster } from './cluster';
+import { untilMatches } from './lab-driver';
 import { reportMissing } from '../programs';
 
 const MiB = 1024 * 1024;
@@ -59,13 +58,8 @@ const drbdadm = (index: number, ...words: readonly string[]): Promise<string> =>
 async function why(index: number, resource: Resource): Promise<string> {
   return (await drbdadm(index, 'why', resource)).replaceAll(/\s+/g, ' ');
 }
-const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> => {
-  let last = '';
-  return until(
-    () => `${wanted.source} in: ${last}`,
-    async () => wanted.test((last = await why(index, resource))),
-  );
-};
+const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> =>
+  untilMatches(wanted, () => why(index, resource));
 /** What the hosts exported in some of these states, for the test of the alerts. */
 const kept: Parameters<typeof complaintOfPromtool>[1][number][] = [];
 async function keep(index: number, resource: Resource, ...alerts: readonly string[]): Promise<void> {
@@ -76,9 +70,7 @@ const WELL = /all is as it should be/;
 
 async function write(index: number, resource: Resource, fill: number, length = 64 * 1024): Promise<void> {
   const minor = resources.indexOf(resource);
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), minor));
-  await client.write(0, Buffer.alloc(length, fill));
-  await client.close();
+  await cluster.write(index, 0, Buffer.alloc(length, fill), minor);
 }
 
 test('a new disk, a resource that is not up, one that nobody knows', async () => {

@@ -1,5 +1,4 @@
 /** Changes for which `adjust` disconnects first, while a handler takes its time. */
-import fs from 'node:fs';
 import { Cluster } from '../e2e/cluster';
 
 let cluster: Cluster;
@@ -8,27 +7,20 @@ beforeEach(async () => {
 });
 afterEach(() => cluster.destroy());
 
-function change(from: string | RegExp, to: string): void {
-  const { configFile } = cluster.lab;
-  const text = fs.readFileSync(configFile, 'utf8');
-  expect(text).toMatch(from);
-  fs.writeFileSync(configFile, text.replace(from, to));
-}
-
 const SLOW = 'handlers { disconnected "sleep 2.5"; }';
 
 test.each([
   ['another port', /(address .*):(\d+)(;\s+volume 0 \{ disk .*\s+\}\s+connection-mesh)/, '$1:17799$3'],
   ['another option of the transport', 'protocol C;', 'protocol C; load-balance-paths yes;'],
 ])('%s: connected in the end', async (_what, from, to) => {
-  change('net {', `${SLOW} net {`);
-  change(from, to);
+  cluster.editConfig('net {', `${SLOW} net {`);
+  cluster.editConfig(from, to);
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
   for (const host of [0, 1]) await cluster.untilDisks(host, 'UpToDate/UpToDate');
 });
 
 test('connect behind a disconnect that is not over; the last request counts', async () => {
-  change('net {', `${SLOW} net {`);
+  cluster.editConfig('net {', `${SLOW} net {`);
   await cluster.run(0, 'drbdadm', 'disconnect', 'r0');
   await cluster.run(0, 'drbdadm', 'connect', 'r0');
   await cluster.untilDisks(0, 'UpToDate/UpToDate');
@@ -39,16 +31,16 @@ test('connect behind a disconnect that is not over; the last request counts', as
 });
 
 test('verify starts on either side when both know the algorithm', async () => {
-  change('protocol C;', 'protocol C; verify-alg crc32c;');
+  cluster.editConfig('protocol C;', 'protocol C; verify-alg crc32c;');
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
   await cluster.run(0, 'drbdadm', 'verify', 'r0');
 });
 
 test('another port for a peer that has died unnoticed: adjust waits for the ping that tells', async () => {
-  change(/ping-timeout \d+;|(?=protocol C;)/, 'ping-timeout 65;');
+  cluster.editConfig(/ping-timeout \d+;|(?=protocol C;)/, 'ping-timeout 65;');
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
   process.kill(cluster.daemon(1), 'SIGSTOP');
-  change(/(address .*):(\d+)(;\s+volume 0 \{ disk .*\s+\}\s+connection-mesh)/, '$1:17798$3');
+  cluster.editConfig(/(address .*):(\d+)(;\s+volume 0 \{ disk .*\s+\}\s+connection-mesh)/, '$1:17798$3');
   const answer = await cluster.ask(0, 'drbdadm', 'adjust', 'r0');
   process.kill(cluster.daemon(1), 'SIGCONT');
   expect(answer).toMatchObject({ exitCode: 0, stderr: '' });

@@ -2,8 +2,7 @@
  * What LINBIT's scenarios do with packet filters as root, on a lab: quorum, quorum-isolate-primary, resync-reconciliation,
  * outdate, quorum-suspended-cancel, quorum-tiebreaker.
  */
-import { NbdClient } from '../../src/lab/nbd-client';
-import { defaultDirectory } from '../../src/lab/places';
+import { block } from '../e2e/lab-driver';
 import { LabUser } from '../e2e/lab-user';
 
 const user = new LabUser();
@@ -14,16 +13,13 @@ beforeAll(async () => {
 });
 afterAll(() => user.leave(''));
 
-const open = (host: string): Promise<NbdClient> =>
-  NbdClient.open(`${defaultDirectory(user.env)}/${host}/run/drbd0.sock`);
-const block = (fill: number): Buffer => Buffer.alloc(4096, fill);
 const well = ['disk=UpToDate', 'replication=Established'];
 const on = (host: string, ...words: readonly string[]): Promise<string> =>
   user.must('exec', host, '--', ...words);
 
 test('a Primary that is cut off gets errors, the others go on, and it takes over what they have', async () => {
   await on('alpha', 'drbdadm', 'primary', 'r0');
-  const lost = await open('alpha');
+  const lost = await user.open('alpha');
   await lost.write(0, block(1));
   await user.must('partition', 'alpha', '/', 'beta', 'gamma');
   await user.until(
@@ -34,16 +30,12 @@ test('a Primary that is cut off gets errors, the others go on, and it takes over
   await expect(lost.write(0, block(2))).rejects.toThrow('I/O error');
   await lost.close();
   await on('beta', 'drbdadm', 'primary', 'r0');
-  const survivor = await open('beta');
-  await survivor.write(4096, block(3));
-  await survivor.close();
+  await user.write('beta', 4096, block(3));
   await on('alpha', 'drbdadm', 'secondary', '--force', 'r0');
   await user.must('heal');
   await user.until(...well, 'quorum=true');
   await on('beta', 'drbdadm', 'secondary', 'r0');
-  const reader = await open('alpha');
-  const bytes = await reader.read(0, 8192);
-  await reader.close();
+  const bytes = await user.read('alpha', 0, 8192);
   expect([bytes[0], bytes[4096]]).toEqual([1, 3]);
 });
 
@@ -52,7 +44,7 @@ test('a write that waits for quorum ends with an error when nobody wants to wait
     on('alpha', 'drbdsetup', 'resource-options', 'r0', `--on-no-quorum=${value}`);
   await setting('suspend-io');
   await on('alpha', 'drbdadm', 'primary', 'r0');
-  const client = await open('alpha');
+  const client = await user.open('alpha');
   await user.must('partition', 'alpha', '/', 'beta', 'gamma');
   await user.until('alpha.quorum=false', 'alpha.suspended=true');
   const write = client.write(0, block(4)).then(

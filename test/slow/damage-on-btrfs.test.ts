@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { forgetConnections } from '../../src/drbdsetup/connections';
-import { disksOf, hostEnvironment } from '../../src/lab/lab-host';
+import { disksOf } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { ioctl } from '../../src/system/device-files';
 import { isRelease } from '../depth';
@@ -33,7 +33,7 @@ let damaged: readonly number[] = [];
 const tool = (program: string, ...words: readonly string[]): string =>
   execFileSync(program, words, { encoding: 'utf8', stdio: 'pipe' });
 const run = (host: string, script: string) =>
-  spawnSync('sh', ['-c', script], { env: hostEnvironment(lab.host(host), lab.configFile), encoding: 'utf8' });
+  spawnSync('sh', ['-c', script], { env: lab.env(host), encoding: 'utf8' });
 
 const [BTRFS_IOC_TREE_SEARCH, CHUNK_TREE, CHUNK_OBJECT, CHUNK_ITEM] = [0xd0009411, 3n, 256n, 228];
 /** Where an address of btrfs lies in the image. btrfs-map-logical exits with 1 for the last extent, so the kernel is asked. */
@@ -131,7 +131,10 @@ onBtrfs('random damage under load, crashes and resyncs is never read, and costs 
   const faults: readonly ((other: string) => Promise<void>)[] = [
     async () => {
       await lab.do('power-off', 'alpha');
-      await until('beta is promoted', async () => (await lab.ask('beta', 'primary', 'r0')).exitCode === 0);
+      await until(
+        'beta is promoted',
+        async () => (await lab.drbdsetup('beta', 'primary', 'r0')).exitCode === 0,
+      );
       await underLoad('beta', random, () => restart('alpha'));
       await lab.on('beta', 'secondary', 'r0');
       await lab.on('alpha', 'primary', 'r0');
@@ -152,9 +155,9 @@ onBtrfs('random damage under load, crashes and resyncs is never read, and costs 
     expect(run('alpha', 'udrbd scrub r0')).toMatchObject({ status: 0 });
     for (const host of HOSTS) expect([round, host, wrongBlocksOn(host)]).toEqual([round, host, []]);
   }
-  expect(lab.logs()).toContain('Read error repaired from a peer');
-  expect(lab.logs()).not.toMatch(/Block lost|Detaching/);
-  const times = (text: string): number => lab.logs().split(text).length - 1;
+  expect(lab.logs(Infinity)).toContain('Read error repaired from a peer');
+  expect(lab.logs(Infinity)).not.toMatch(/Block lost|Detaching/);
+  const times = (text: string): number => lab.logs(Infinity).split(text).length - 1;
   process.stderr.write(`${ROUNDS} rounds, ${times('Read error repaired')} repairs from a peer\n`);
 });
 
@@ -170,7 +173,7 @@ onBtrfs('a write of one sector into a damaged block costs no disk, and nothing t
   await device.write(22 * BLOCK, expectedBlock(22));
   await device.close();
   await until('every disk has all blocks', () => HOSTS.every((host) => wrongBlocksOn(host).length === 0));
-  expect(lab.logs()).not.toContain('Detaching');
+  expect(lab.logs(Infinity)).not.toContain('Detaching');
 });
 
 onBtrfs('a block without a good copy is named everywhere, and the printed command ends that', async () => {

@@ -1,7 +1,6 @@
 /** A virtual machine on a replicated disk: it does not notice that disks and hosts go away under it. */
 import { daemonOf } from '../../src/lab/daemons';
 import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { freePort } from '../daemon/port-waiters';
 import { until } from '../until';
@@ -49,7 +48,7 @@ async function untilMore(guest: Machine, what: string): Promise<void> {
 }
 /** Everything that the guest was told is written is there. */
 async function expectBlocks(cluster: Cluster, index: number, last: number): Promise<void> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), 0));
+  const client = await cluster.open(index);
   try {
     for (let n = Math.max(1, last - BLOCKS + 2); n <= last; n++) {
       const found = await client.read((n % BLOCKS) * BLOCK, BLOCK);

@@ -2,7 +2,8 @@
  * What LINBIT's scenarios ask of hosts that join those which are left: quorum-degraded-join, resync-from-weak,
  * diskless-primary-lost-peer-same-uuid.
  */
-import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
+import { block } from '../e2e/lab-driver';
+import { outcome, QuickLab, well } from '../e2e/quick-lab';
 import { playScenes, scene } from '../e2e/scenes';
 
 const option = ['quorum=majority', 'on-no-quorum=io-error'];
@@ -29,7 +30,7 @@ async function join(
   await lab.until(...joined);
   const writes: Record<string, boolean> = {};
   for (const [at, host] of ['alpha', 'beta', 'gamma', 'delta'].entries())
-    writes[host] = (await outcome(lab.write(host, at, at + 1))) === 'done';
+    writes[host] = (await outcome(lab.fill(host, at, at + 1))) === 'done';
   return writes;
 }
 /** One link after the other: hosts that went on and hosts that did not must not meet all at once. */
@@ -113,7 +114,7 @@ scene('a Primary without a disk begins a generation for a peer that it never saw
   const generation = async (host: string, peer: string): Promise<readonly string[]> =>
     (await lab.peer(host, 'get-gi', peer)).split(':');
   for (const peer of ['delta', 'alpha', 'gamma']) await lab.peer('beta', 'disconnect', peer);
-  await lab.write('delta', 0, 1);
+  await lab.fill('delta', 0, 1);
   await lab.on('delta', 'down', 'r0');
   // Beta gets the data by way of gamma: alpha does not know that, and delta comes back without knowing of beta.
   for (const peer of ['delta', 'alpha']) await lab.peer('gamma', 'disconnect', peer);
@@ -128,7 +129,7 @@ scene('a Primary without a disk begins a generation for a peer that it never saw
   await lab.drbdadm('delta', 'up', 'r0');
   await lab.peer('delta', 'peer-device-options', 'gamma', '--bitmap=no');
   await lab.until('delta.alpha.replication=Established');
-  await lab.write('delta', 1, 2);
+  await lab.fill('delta', 1, 2);
   expect(await generation('alpha', 'beta')).not.toContain(before?.replace(/^/, '^'));
   await lab.do('heal');
   await lab.drbdadm('beta', 'adjust', 'r0');
@@ -140,16 +141,14 @@ const weak = new QuickLab({ hosts: 3, option });
 scene('a target turns away from a source that a Primary has left behind', weak, async (lab) => {
   await lab.resyncRate('1M');
   for (const peer of ['alpha', 'gamma']) await lab.peer('beta', 'disconnect', peer);
-  const client = await lab.open('gamma');
-  await client.write(0, Buffer.alloc(6 * 1024 * 1024, 1));
-  await client.close();
+  await lab.write('gamma', 0, Buffer.alloc(6 * 1024 * 1024, 1));
   await lab.until('gamma.role=Secondary', 'alpha.gamma.peer-role=Secondary');
   await lab.peer('alpha', 'disconnect', 'gamma');
   await lab.peer('beta', 'connect', 'gamma');
   await lab.until('beta.gamma.replication=SyncTarget');
   await lab.peer('beta', 'connect', 'alpha');
   await lab.until('alpha.beta.replication=PausedSyncS', 'beta.alpha.replication=PausedSyncT');
-  await lab.write('gamma', 0, 2);
+  await lab.fill('gamma', 0, 2);
   await lab.until('alpha.beta.replication=Established', 'beta.alpha.replication=Established');
   await lab.peer('alpha', 'connect', 'gamma');
   await lab.until('alpha.gamma.connection=Connected', 'gamma.alpha.connection=Connected');

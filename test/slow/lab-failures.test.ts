@@ -1,6 +1,5 @@
 /** Hosts, links and disks of a lab fail by command, while connections are open; without root. One lab plays it all. */
-import { NbdClient } from '../../src/lab/nbd-client';
-import { defaultDirectory } from '../../src/lab/places';
+import { block } from '../e2e/lab-driver';
 import { LabUser } from '../e2e/lab-user';
 
 const user = new LabUser();
@@ -22,44 +21,36 @@ beforeAll(async () => {
 });
 afterAll(() => user.leave(''));
 
-/** The default lab's device on that host. */
-const open = (host: string): Promise<NbdClient> =>
-  NbdClient.open(`${defaultDirectory(user.env)}/${host}/run/drbd0.sock`);
-const block = (fill: number): Buffer => Buffer.alloc(4096, fill);
 const firstBytes = async (host: string, count: number): Promise<readonly (number | undefined)[]> => {
-  const client = await open(host);
-  const bytes = await client.read(0, count * 4096);
-  await client.close();
+  const bytes = await user.read(host, 0, count * 4096);
   return Array.from({ length: count }, (_, index) => bytes[index * 4096]);
 };
-const logOf = (host: string): Promise<string> =>
-  user.must('exec', host, '--', 'sh', '-c', 'cat "$UDRBD_RUN_DIR/drbdd.log"');
 const well = ['disk=UpToDate', 'replication=Established'];
 
 test('a link is cut: both ends notice, quorum holds, and it heals', async () => {
-  expect(await user.lab('status', '--check')).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('status', '--check')).toEqual({ code: 0, text: '' });
   await user.must('cut', 'alpha', 'beta');
   await user.until('alpha.beta.connection=Connecting', 'beta.alpha.connection=Connecting');
   // Both pings run out at about the same time. The slower node may hear of the loss by way of gamma first.
-  const logs = (await logOf('alpha')) + (await logOf('beta'));
+  const logs = user.log('alpha') + user.log('beta');
   const causes = logs.match(
     /r0 (alpha|beta): (PingAck did not arrive in time|The peer reaches us only by way)/g,
   );
   expect(causes).toEqual([expect.stringMatching(/^r0 beta/), expect.stringMatching(/^r0 alpha/)]);
   expect(causes).toContainEqual(expect.stringMatching(/PingAck/));
-  const { code, text } = await user.lab('status', '--check');
+  const { code, text } = await user.attempt('status', '--check');
   expect(`${code} ${text}`).toMatch(
     /^1 [^]*alpha: connection is Connecting\n[^]*alpha -> beta: cut\nbeta -> alpha: cut\n$/,
   );
   await user.must('heal', 'alpha', 'beta');
   await user.until(...well);
-  expect(await user.lab('status', '--check')).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('status', '--check')).toEqual({ code: 0, text: '' });
 });
 
 test('a partition leaves the smaller side without quorum', async () => {
   await user.must('partition', 'alpha', 'beta', '/', 'gamma');
   await user.until('gamma.quorum=false', 'alpha.quorum=true', 'beta.quorum=true');
-  expect((await user.lab('exec', 'gamma', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
+  expect((await user.attempt('exec', 'gamma', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
   await user.must('heal');
   await user.until(...well, 'quorum=true');
 });
@@ -88,7 +79,7 @@ test('a slow link makes writes slow', async () => {
   expect(await user.must('status')).toMatch(
     /alpha -> beta: slow, delay 150ms, jitter 10ms, rate 20mbit, loss 0%\n/,
   );
-  const client = await open('alpha');
+  const client = await user.open('alpha');
   const began = performance.now();
   await client.write(0, block(1));
   // There and back.
@@ -98,14 +89,14 @@ test('a slow link makes writes slow', async () => {
 });
 
 test('power is lost, and with it what was written and not flushed', async () => {
-  const client = await open('alpha');
+  const client = await user.open('alpha');
   await client.write(0, block(2));
   await client.flush();
   await client.write(4096, block(3));
   // All at once: nobody is left who has it.
   await user.must('power-off', 'alpha', 'beta', 'gamma');
   await client.close();
-  expect((await user.lab('exec', 'alpha', 'true')).text).toMatch(
+  expect((await user.attempt('exec', 'alpha', 'true')).text).toMatch(
     /^udrbd: alpha is off: 'udrbd lab start alpha'/,
   );
   await user.must('start', 'alpha', 'beta', 'gamma');
@@ -116,7 +107,7 @@ test('power is lost, and with it what was written and not flushed', async () => 
 test('peers miss a host that loses its power, and one that is killed', async () => {
   await user.must('power-off', 'gamma');
   await user.until('alpha.gamma.connection=Connecting');
-  expect(await logOf('alpha')).toMatch(/r0 gamma: PingAck did not arrive in time/);
+  expect(user.log('alpha')).toMatch(/r0 gamma: PingAck did not arrive in time/);
   await user.must('start', 'gamma');
   await user.until(...well);
   await user.must('kill', 'gamma');
@@ -128,7 +119,7 @@ test('peers miss a host that loses its power, and one that is killed', async () 
 test('a frozen host keeps its connections open and answers nothing', async () => {
   await user.must('stop', 'beta');
   await user.until('alpha.beta.connection=Connecting', 'beta.state=stopped');
-  expect((await user.lab('exec', 'beta', 'true')).text).toMatch(
+  expect((await user.attempt('exec', 'beta', 'true')).text).toMatch(
     /^udrbd: beta is stopped: 'udrbd lab continue beta'/,
   );
   await user.must('continue', 'beta');
@@ -137,9 +128,7 @@ test('a frozen host keeps its connections open and answers nothing', async () =>
 
 test('a disk that is mended while its host is frozen works when the host goes on', async () => {
   await user.must('disk', 'beta', 'fail-writes');
-  const client = await open('alpha');
-  await client.write(0, block(3));
-  await client.close();
+  await user.write('alpha', 0, block(3));
   await user.until('beta.disk=Diskless', 'alpha.beta.peer-disk=Diskless');
   await user.must('stop', 'beta');
   await user.must('disk', 'beta', 'mend');
@@ -151,11 +140,9 @@ test('a disk that is mended while its host is frozen works when the host goes on
 
 test('a disk fails to write, is mended and attached again', async () => {
   await user.must('disk', 'beta', 'fail-writes');
-  const client = await open('alpha');
-  await client.write(0, block(4));
-  await client.close();
+  await user.write('alpha', 0, block(4));
   await user.until('beta.disk=Diskless', 'alpha.beta.peer-disk=Diskless');
-  expect((await user.lab('status', '--check')).text).toMatch(/beta: disk: writes fail\n/);
+  expect((await user.attempt('status', '--check')).text).toMatch(/beta: disk: writes fail\n/);
   await user.must('disk', 'beta', 'mend');
   await user.must('exec', 'beta', '--', 'drbdadm', 'attach', 'r0');
   await user.until(...well);
@@ -163,7 +150,7 @@ test('a disk fails to write, is mended and attached again', async () => {
 
 test('a disk is slow, is full, and fails to read', async () => {
   const write = async (fill: number): Promise<number> => {
-    const client = await open('alpha');
+    const client = await user.open('alpha');
     const began = performance.now();
     await client.write(0, block(fill));
     await client.close();
@@ -193,7 +180,7 @@ test('a disk that lies about flushes loses flushed data with its power', async (
   await user.must('exec', 'gamma', '--', 'drbdadm', 'down', 'r0');
   await user.must('exec', 'alpha', '--', 'drbdsetup', 'resource-options', 'r0', '--quorum=off');
   await user.must('disk', 'alpha', 'lie-about-flushes');
-  const client = await open('alpha');
+  const client = await user.open('alpha');
   await client.write(4096, block(5));
   await client.flush();
   await user.must('power-off', 'alpha');

@@ -19,7 +19,7 @@ test('a lab with a name has clients, resources, volumes and options; hosts come 
   expect(await user.must('exec', ...shop, 'gamma', '--', 'drbdadm', 'dstate', 'all')).toMatch(
     /(Diskless\/UpToDate\/UpToDate\n){4}/,
   );
-  expect(await user.lab('status', 'shop', '--check')).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('status', 'shop', '--check')).toEqual({ code: 0, text: '' });
   await user.must('add', ...shop, 'delta');
   await user.must('wait', ...shop, '--for', 'disk=UpToDate', '--for', 'connection=Connected');
   const log = await user.must('exec', ...shop, 'delta', '--', 'sh', '-c', 'cat "$UDRBD_RUN_DIR/drbdd.log"');
@@ -27,7 +27,7 @@ test('a lab with a name has clients, resources, volumes and options; hosts come 
   expect(speeds).toHaveLength(4);
   expect(Math.max(...speeds)).toBeLessThan(2000);
   await user.must('remove', ...shop, 'beta');
-  expect(await user.lab('status', 'shop', '--check')).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('status', 'shop', '--check')).toEqual({ code: 0, text: '' });
   // Beta has no vote any more: alpha and the client are more than delta.
   await user.must('kill', ...shop, 'delta');
   const alone = ['--for', 'alpha.delta.connection=Connecting', '--for', 'alpha.quorum=true'];
@@ -40,7 +40,7 @@ test('a lab with a name has clients, resources, volumes and options; hosts come 
   expect(await user.must('list')).toMatch(
     /^shop {2}alpha gamma delta {2}3 of 3 up, 1 without disks {2}\/\S+\n$/,
   );
-  expect((await user.lab('up', 'shop')).text).toMatch(/'udrbd lab down shop' ends it/);
+  expect((await user.attempt('up', 'shop')).text).toMatch(/'udrbd lab down shop' ends it/);
 });
 
 test("one's own drbd.conf: only disks, addresses and what would end this machine are replaced", async () => {
@@ -81,7 +81,7 @@ test("one's own drbd.conf: only disks, addresses and what would end this machine
   expect(await user.must('exec', ...own, 'east', '--', 'drbdsetup', 'show', 'data')).toMatch(
     /max-buffers\s+4000;/,
   );
-  expect(await user.lab('status', 'own', '--check')).toEqual({ code: 0, text: '' });
+  expect(await user.attempt('status', 'own', '--check')).toEqual({ code: 0, text: '' });
 });
 
 test('a drbd.conf may give each host other resources, and have a stacked one that its user brings up', async () => {

@@ -1,6 +1,5 @@
 /** Scrubs on real daemons whose time must follow the damage, not the size. */
 import { spawnSync } from 'node:child_process';
-import { hostEnvironment } from '../../src/lab/lab-host';
 import { blocksIn } from '../../src/control/scrub/findings';
 import { type Report } from '../../src/udrbd/scrub/report';
 import { isRelease } from '../depth';
@@ -11,7 +10,7 @@ const lab = new QuickLab({ hosts: 2, size: TiB, option: ['verify-alg=crc32c'] })
 jest.setTimeout(600_000);
 
 function scrub(...words: readonly string[]) {
-  const env = hostEnvironment(lab.host('alpha'), lab.configFile);
+  const env = lab.env('alpha');
   const began = performance.now();
   const options = { env, encoding: 'utf8', maxBuffer: 2 ** 26, timeout: 240_000 } as const;
   const { status, stdout } = spawnSync('udrbd', ['scrub', 'r0', '--json', ...words], options);

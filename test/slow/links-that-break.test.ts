@@ -3,7 +3,8 @@
  * quorum-multi-volume, consistent-snapshots, quorum-suspend-failover-busy, suspend-resume-io.
  */
 import { until } from '../until';
-import { block, outcome, QuickLab, well } from '../e2e/quick-lab';
+import { block } from '../e2e/lab-driver';
+import { outcome, QuickLab, well } from '../e2e/quick-lab';
 import { playScenes, scene } from '../e2e/scenes';
 
 const MiB = 1024 * 1024;
@@ -70,9 +71,9 @@ const volumes = new QuickLab({ volumes: 2, option: ['quorum=majority', 'on-no-qu
 scene('suspend-io returns when what was under way is on all disks', volumes, async (lab) => {
   const count = 30;
   await lab.on('alpha', 'primary', 'r0');
-  await lab.write('alpha', 0, 1);
+  await lab.fill('alpha', 0, 1);
   await lab.do('cut', 'alpha', 'beta');
-  const writes = Array.from({ length: count }, (_, at) => lab.write('alpha', at, at + 1));
+  const writes = Array.from({ length: count }, (_, at) => lab.fill('alpha', at, at + 1));
   await until('all is on the disk here', () => !lab.onDisk('alpha', count).includes(0));
   let isSuspended = false;
   const suspended = lab.on('alpha', 'suspend-io', '0').then(() => (isSuspended = true));
@@ -94,9 +95,9 @@ scene(
     await lab.on('alpha', 'primary', 'r0');
     await lab.do('partition', 'alpha', '/', 'beta', 'gamma');
     await lab.do('disk', 'alpha', 'fail-writes', 'r0/0');
-    expect(await outcome(lab.write('alpha', 0, 1, 0))).toMatch('I/O error');
+    expect(await outcome(lab.fill('alpha', 0, 1, 0))).toMatch('I/O error');
     await lab.untilLogged('alpha', /r0\/0 drbd0: disk\( \S+ -> Diskless/);
-    expect(await outcome(lab.write('alpha', 0, 1, 1))).toMatch(/I\/O error|no quorum/);
+    expect(await outcome(lab.fill('alpha', 0, 1, 1))).toMatch(/I\/O error|no quorum/);
     await lab.do('disk', 'alpha', 'mend');
     await lab.on('alpha', 'down', 'r0');
     await lab.do('heal');
@@ -136,7 +137,7 @@ for (const when of ['before', 'while'])
       await lab.until('alpha.quorum=false', 'beta.disk=UpToDate');
       writing ??= outcome(write());
       await lab.do('heal');
-      await lab.write('beta', 1, 9);
+      await lab.fill('beta', 1, 9);
       await lab.peer('beta', 'connect', 'alpha');
       expect(await writing).toMatch('I/O error');
       await client.close();

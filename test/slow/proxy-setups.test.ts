@@ -37,8 +37,7 @@ const holds = (lab: QuickLab, host: string, data: Buffer): boolean =>
     .equals(data);
 
 function mapsBuffer(lab: QuickLab, host: string): boolean {
-  const pid = fs.readFileSync(path.join(lab.host(host).runDirectory, 'drbdd.pid'), 'latin1').trim();
-  return fs.readFileSync(`/proc/${pid}/maps`, 'latin1').includes('memfd:udrbd');
+  return fs.readFileSync(`/proc/${lab.daemon(host)}/maps`, 'latin1').includes('memfd:udrbd');
 }
 
 /** As the manual has it: alice's proxy is on the loopback device, bob's on a machine of its own. */
@@ -72,7 +71,7 @@ scene('a burst goes into the buffer with the default of max-buffers', plain, asy
 scene('why points to the proxy, and its first step helps', plain, async () => {
   await plain.drbdadm('alice', 'proxy-down', 'r0');
   await plain.until('alice.connection=Connecting');
-  const { stdout } = await runOn(plain.host('alice'), plain.configFile, ['drbdadm', 'why', 'r0']);
+  const { stdout } = await runOn(plain.host('alice'), plain.lab.configFile, ['drbdadm', 'why', 'r0']);
   const text = stdout.replaceAll(/\s+/g, ' ');
   expect(text).toMatch(
     /bob does not answer through the proxy on alice, which is at \S+:7815 .*drbdadm proxy-up r0 .*drbd-proxy-ctl show hconnections/,

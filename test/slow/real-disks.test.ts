@@ -5,7 +5,7 @@ import path from 'node:path';
 import { promisify } from 'node:util';
 import { labConfiguration } from '../../src/lab/lab-configuration';
 import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
+import { type NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { Cluster } from '../e2e/cluster';
 import { areInstalled } from '../programs';
@@ -51,7 +51,7 @@ async function ready(setup: Setup): Promise<Cluster> {
   return cluster;
 }
 async function client(cluster: Cluster, minor = 0): Promise<NbdClient> {
-  const opened = await NbdClient.open(deviceSocket(cluster.host(ALPHA), minor));
+  const opened = await cluster.open(ALPHA, minor);
   storage.afterwards(() => opened.abandon());
   return opened;
 }

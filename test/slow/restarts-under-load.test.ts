@@ -44,7 +44,7 @@ onMachine(
             await underLoad();
             // The three ways to come back: by the supervisor, set up by a command, and started by one.
             const command = [undefined, 'drbdadm up r0', 'drbdd --detach'][round % 3];
-            const kill = `kill -9 ${lab.pid('alpha')}`;
+            const kill = `kill -9 ${lab.daemon('alpha')}`;
             if (command === undefined) await lab.sh(kill);
             else
               await lab.sh(

@@ -41,7 +41,7 @@ for (const [name, options, peers] of layouts)
     DeviceLab.run(`${LAB} --volumes 2 ${options}`, async (lab) => {
       await lab.sh(MOUNT);
       for (const peer of peers) await lab.untilSays(`on ${peer} drbdadm status`, /alpha role:Primary/);
-      const [pid, shown] = [lab.pid('alpha'), await lab.sh(SHOW)];
+      const [pid, shown] = [lab.daemon('alpha'), await lab.sh(SHOW)];
       const end = await follow(lab, ['alpha', ...peers]);
       for (const host of ['alpha', ...peers]) await lab.sh(`on ${host} drbdd --reload && ${WRITE}`);
       await lab.sh('on alpha drbdsetup new-resource later 0');
@@ -52,7 +52,7 @@ for (const [name, options, peers] of layouts)
       // No peer has UpToDate data in the gap. The first to get them back has them from the Primary.
       for (const events of others)
         expect(events.split('may_promote:yes')[0]).toContain('promotion_score:0\n');
-      expect([lab.pid('alpha'), await lab.sh(SHOW)]).toEqual([pid, shown]);
+      expect([lab.daemon('alpha'), await lab.sh(SHOW)]).toEqual([pid, shown]);
       expect(lab.log('alpha').split('hands over')[1]).not.toMatch(/ fence-peer/);
       // It was promoted by the open, and still knows that.
       await lab.sh('umount mnt');

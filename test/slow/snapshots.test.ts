@@ -63,7 +63,7 @@ onMachine('what a program has written to the page cache of a raw device is in th
 onMachine('a crash or a forced demotion leaves nothing frozen', () =>
   DeviceLab.run(LAB, async (lab) => {
     await lab.sh(`${MOUNT} && echo first >mnt/orders && ${SUSPEND}`);
-    process.kill(lab.pid('alpha'), 'SIGKILL');
+    process.kill(lab.daemon('alpha'), 'SIGKILL');
     await lab.untilLogged('alpha', /r0: Goes on/);
     expect(await snapshotOf(lab)).toBe('clean first');
     await lab.sh(`${RESUME} && ${IS_THAWED}`);

@@ -1,6 +1,7 @@
 /** Stored votes on real daemons: what they prevent, and what they must not. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { untilMatches } from '../e2e/lab-driver';
 import { LabUser } from '../e2e/lab-user';
 import { until } from '../until';
 
@@ -34,14 +35,8 @@ const asPrimary = (script: string): string => `drbdadm primary r0; ${script}; dr
 const votesOf = (host: string): string => path.join(directory, host, 'run/lib/votes');
 const diskOf = (host: string): string => path.join(directory, host, 'disk');
 const why = async (host: string): Promise<string> =>
-  (await user.lab('exec', host, '--', 'drbdadm', 'why', 'r0')).text.replace(/\s+/g, ' ');
-const untilWhy = (host: string, text: RegExp): Promise<void> => {
-  let said = '';
-  return until(
-    () => `${text} in ${said}`,
-    async () => text.test((said = await why(host))),
-  );
-};
+  (await user.attempt('exec', host, '--', 'drbdadm', 'why', 'r0')).text.replace(/\s+/g, ' ');
+const untilWhy = (host: string, text: RegExp): Promise<void> => untilMatches(text, () => why(host));
 
 async function up(...layout: readonly string[]): Promise<void> {
   await user.must('up', '--size', '8M', ...layout, ...OPTIONS.flatMap((option) => ['--option', option]));
@@ -66,9 +61,7 @@ test(
     await on('alpha', `drbdadm primary r0; ${io('write', 1)}`);
     await user.must('power-off', 'beta');
     await until('alpha has asked gamma about beta', async () =>
-      /Connected -> [^]*Committing cluster-wide state change/.test(
-        await on('alpha', 'cat "$UDRBD_RUN_DIR/drbdd.log"'),
-      ),
+      /Connected -> [^]*Committing cluster-wide state change/.test(user.log('alpha')),
     );
     await user.must('cut', 'alpha', 'gamma');
     await user.until('alpha.gamma.connection=Connecting');
@@ -77,11 +70,11 @@ test(
     await user.must('heal');
     await user.must('disk', 'alpha', 'fail-reads');
     await user.must('start', 'beta');
-    expect((await user.lab('start', 'alpha')).code).not.toBe(0);
+    expect((await user.attempt('start', 'alpha')).code).not.toBe(0);
     await on('alpha', 'drbdadm adjust --skip-disk r0');
 
     await untilWhy('alpha', /beta answers, but the connection is refused/);
-    expect((await user.lab('exec', 'beta', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
+    expect((await user.attempt('exec', 'beta', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
 
     await user.must('disk', 'alpha', 'mend');
     await on('alpha', 'drbdadm adjust r0');
@@ -104,7 +97,7 @@ test(
     damage('beta');
     await user.must('disk', 'beta', 'fail-reads');
     await user.must('start', 'gamma');
-    expect((await user.lab('start', 'beta')).code).not.toBe(0);
+    expect((await user.attempt('start', 'beta')).code).not.toBe(0);
     await on('beta', 'drbdadm adjust --skip-disk r0');
     await untilWhy('beta', /gamma answers, but the connection is refused/);
 
@@ -169,9 +162,7 @@ test(
     await user.must('kill', 'gamma');
     await on('alpha', `${io('write', 1)}; drbdadm secondary r0`);
     expect(await why('alpha')).toMatch(/its vote for quorum is not stored.*votes cannot be written/);
-    expect((await on('alpha', 'cat "$UDRBD_RUN_DIR/drbdd.log"')).match(/without stored votes/g)).toHaveLength(
-      1,
-    );
+    expect(user.log('alpha').match(/without stored votes/g)).toHaveLength(1);
     fs.rmSync(votesOf('alpha'));
     await until('the vote is stored', () => fs.existsSync(`${votesOf('alpha')}/r0.0.vote`));
 
@@ -184,7 +175,7 @@ test(
       'beta',
       new RegExp(`its blank disk gives alpha no quorum.*gamma may have newer data.*alpha.*${command}`),
     );
-    expect((await user.lab('exec', 'alpha', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
+    expect((await user.attempt('exec', 'alpha', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
     await on('alpha', command);
     await user.until('beta.disk=UpToDate');
     await on('beta', asPrimary(io('read', 1)));

@@ -16,7 +16,7 @@ const supervisorOf = (host: string): string => `pgrep -fx "udrbd-supervisor $UDR
 async function killWorker(lab: DeviceLab, host: string): Promise<void> {
   const resumed = (): number => lab.log(host).split('r0: Goes on').length;
   const before = resumed();
-  process.kill(lab.pid(host), 'SIGKILL');
+  process.kill(lab.daemon(host), 'SIGKILL');
   await until(`${host} goes on`, () => resumed() > before || lab.log(host).includes('get I/O errors'));
   expect(lab.log(host)).not.toContain('get I/O errors');
 }
@@ -84,7 +84,7 @@ testWith('NBD clients after a crash', ['qemu-io'])(
         const then = "echo 'write -P 2 64k 64k'; echo 'read -P 1 0 64k'";
         const client = lab.attempt(`{ ${first}; ${then}; } | qemu-io --image-opts ${server} >said 2>&1`);
         await lab.untilSays('cat said', /wrote/);
-        await lab.sh(`kill -9 ${lab.pid('alpha')} && touch killed`);
+        await lab.sh(`kill -9 ${lab.daemon('alpha')} && touch killed`);
         expect((await client).failed).toBe(false);
         expect(await lab.sh('cat said')).toMatch(/wrote [^]*wrote [^]*read 65536\/65536/);
       },
@@ -101,7 +101,7 @@ onMachine('whoever has killed the worker can bring the host up, once', () =>
         'on alpha drbdd --detach && on alpha drbdadm up all',
         'lab start alpha',
       ]) {
-        await lab.sh(`kill -9 ${lab.pid('alpha')} && ${command}`);
+        await lab.sh(`kill -9 ${lab.daemon('alpha')} && ${command}`);
         expect(await lab.refused('on alpha drbdadm up r0')).toContain('exists already');
       }
     },
@@ -165,7 +165,7 @@ traced(
       await lab.sh(`printf '#!/bin/sh\\necho $1 >>${lab.folder}/handlers\\n' >helper && chmod +x helper`);
       await lab.sh('echo $PWD/helper >lab/alpha/run/usermode_helper');
       const tracing = lab.attempt(
-        `strace -f -e trace=%process,%file -o trace -p ${lab.pid('alpha')} 2>said & echo $! >strace.pid; wait`,
+        `strace -f -e trace=%process,%file -o trace -p ${lab.daemon('alpha')} 2>said & echo $! >strace.pid; wait`,
       );
       await lab.untilSays('cat said', /attached/);
       await lab.sh(

@@ -1,8 +1,6 @@
 /** `why --cluster`, `udrbd report` and `why --from` on real daemons; the plans are typed into a shell as they are printed. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { deviceSocket } from '../../src/lab/lab-host';
-import { NbdClient } from '../../src/lab/nbd-client';
 import { until } from '../until';
 import { Cluster } from '../e2e/cluster';
 
@@ -18,8 +16,7 @@ const flat = (text: string): string => text.replaceAll(/\s+/g, ' ');
 beforeAll(async () => {
   cluster = await Cluster.ready(3);
   const net = `net { connect-int 1; cram-hmac-alg sha256; shared-secret "${SECRET}"; }`;
-  const text = fs.readFileSync(cluster.lab.configFile, 'utf8');
-  fs.writeFileSync(cluster.lab.configFile, text.replace(/^resource /m, `common { ${net} }\nresource `));
+  cluster.editConfig(/^resource /m, `common { ${net} }\nresource `);
   for (const index of [0, 1, 2]) await drbdadm(index, 'adjust', 'r0');
   await untilWell();
 });
@@ -54,9 +51,7 @@ async function followPlans(...flags: readonly string[]): Promise<void> {
 }
 
 async function write(index: number, fill: number): Promise<void> {
-  const client = await NbdClient.open(deviceSocket(cluster.host(index), 0));
-  await client.write(0, Buffer.alloc(4096, fill));
-  await client.close();
+  await cluster.write(index, 0, Buffer.alloc(4096, fill));
 }
 const firstBytes = (): readonly (number | undefined)[] =>
   cluster.lab.hosts.map(({ disk }) => fs.readFileSync(disk)[0]);
