@@ -25,6 +25,8 @@ import { FaultParameters, FaultyDisks } from './disk/fault-injection';
 import { rememberMovedMetaData } from './disk/moved-meta-data';
 import { InputQueue } from './network/input-queue';
 import { LabFailures } from './lab-failures/lab-failures';
+import { yieldProcessor } from '../system/processes';
+import { EventLoopSpin, readPollWindow } from './process/event-loop-spin';
 import { LongTurns } from './process/long-turns';
 import { stateChanges } from './process/optimise-early';
 import { PathNamespaces } from './namespaces/path-namespaces';
@@ -185,7 +187,8 @@ export class Daemon {
 function assemble(settings: DaemonSettings, records: () => Records | undefined) {
   const { directory, nodeName, log, supervisor } = settings;
   const longTurns = new LongTurns(log);
-  const queue = new InputQueue(settings.onFault, longTurns);
+  const spin = new EventLoopSpin(readPollWindow(process.env), performance, yieldProcessor);
+  const queue = new InputQueue(settings.onFault, longTurns, spin);
   const nameOf = (minor: number): string => host.minors.get(minor)?.resource.name ?? '';
   const blockDevices =
     settings.blockDevices &&

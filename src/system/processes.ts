@@ -20,6 +20,8 @@ const c = {
   waitpid: cFunction<[number, null, number]>('int waitpid(int, void *, int)'),
 };
 
+export const yieldProcessor = cFunction<[]>('int sched_yield()');
+
 /** Node's own way copies the address space, which is unsafe while direct I/O is in flight. The program gets standard I/O and `kept`. */
 export function startProgram(argv: readonly string[], env: NodeJS.ProcessEnv, kept: readonly number[]): void {
   const [program = ''] = argv;

@@ -1,85 +1,74 @@
 import os from 'node:os';
-import { EventLoopSpin } from '../../src/daemon/process/event-loop-spin';
+import { setImmediate as nextIteration } from 'node:timers/promises';
+import { EventLoopSpin, readPollWindow } from '../../src/daemon/process/event-loop-spin';
 
-const rounds = async (count: number): Promise<void> => {
-  for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
-};
-/** A clock that goes on by `step` milliseconds whenever it is looked at, and counts the looks. */
-class Clock {
+/** Time passes only in yields, and between arrivals. */
+class Machine {
   time = 0;
-  looks = 0;
-  step = 0.01;
-  readonly now = (): number => {
-    this.looks++;
-    return (this.time += this.step);
-  };
-  /** How often it is looked at while `count` rounds of the event loop go by. */
-  async during(count: number): Promise<number> {
-    const before = this.looks;
-    await rounds(count);
-    return this.looks - before;
+  yields = 0;
+  yieldTakes = 1 / 16;
+  private readonly spin: EventLoopSpin;
+
+  constructor(window = 0.25) {
+    this.spin = new EventLoopSpin(window, { now: () => this.time }, () => {
+      this.yields++;
+      this.time += this.yieldTakes;
+    });
   }
-}
-function manyProcessors(count = 2): Clock {
-  jest.spyOn(os, 'availableParallelism').mockReturnValue(count);
-  return new Clock();
+  /** Data arrive `count` times, `gap` milliseconds apart. Returns how often the daemon has polled. */
+  async receive(count: number, gap: number): Promise<number> {
+    const before = this.yields;
+    for (let i = 0; i < count; i++) {
+      const next = this.time + gap;
+      this.spin.dataCame();
+      for (let seen = -1; this.time < next && seen !== this.yields; await nextIteration()) seen = this.yields;
+      this.time = Math.max(this.time, next);
+    }
+    return this.yields - before;
+  }
 }
 afterEach(() => jest.restoreAllMocks());
 
-test('the loop stays awake for 50 us after data, and no longer', async () => {
-  const clock = manyProcessors();
-  const spin = new EventLoopSpin(clock.now);
-  expect(await clock.during(5)).toBe(0);
-  spin.dataCame();
-  expect(await clock.during(20)).toBeGreaterThanOrEqual(4);
-  expect(await clock.during(20)).toBe(0);
-  expect(clock.time).toBeLessThan(0.1);
+test('the loop polls for its window after data, and no longer', async () => {
+  expect(await new Machine().receive(1, 100)).toBe(4);
+  expect(await new Machine(0).receive(1, 100)).toBe(0);
 });
 
-test('where data does not follow soon it is rarely tried', async () => {
-  const clock = manyProcessors();
-  const spin = new EventLoopSpin(clock.now);
-  for (let i = 0; i < 100; i++) {
-    clock.time += 10;
-    spin.dataCame();
-    await rounds(10);
+test('where data do not follow soon, polling takes less than 1 % of the time', async () => {
+  const machine = new Machine();
+  expect((await machine.receive(1000, 1)) * machine.yieldTakes).toBeLessThan(10);
+});
+
+test('where data keep following, it goes on', async () => {
+  expect(await new Machine().receive(100, 1 / 8)).toBe(200);
+});
+
+test('a processor that a busy program needs is left to it', async () => {
+  const machine = new Machine();
+  machine.yieldTakes = 3;
+  expect(await machine.receive(8000, 1 / 8)).toBeLessThan(10);
+});
+
+test('rare interruptions do not add up to long rests', async () => {
+  const machine = new Machine();
+  for (let i = 0; i < 12; i++) {
+    machine.yieldTakes = 3;
+    await machine.receive(1, 1 / 8);
+    machine.yieldTakes = 1 / 16;
+    expect(await machine.receive(100, 1 / 8)).toBeGreaterThan(160);
   }
-  const before = clock.looks;
-  for (let i = 0; i < 100; i++) {
-    clock.time += 10;
-    spin.dataCame();
-    await rounds(1);
-  }
-  expect(clock.looks - before).toBeLessThan(20);
 });
 
-test('where data keeps following it goes on', async () => {
-  const clock = manyProcessors();
-  const spin = new EventLoopSpin(clock.now);
-  for (let i = 0; i < 100; i++) {
-    spin.dataCame();
-    await rounds(2);
-  }
-  expect(await clock.during(20)).toBeGreaterThan(2);
+test.each([
+  [undefined, 2, 0.3],
+  [undefined, 1, 0],
+  ['0', 2, 0],
+  ['1000', 1, 1],
+])('UDRBD_POLL_MICROSECONDS=%s with %d processors polls for %d ms', (text, processors, window) => {
+  jest.spyOn(os, 'availableParallelism').mockReturnValue(processors);
+  expect(readPollWindow({ UDRBD_POLL_MICROSECONDS: text })).toBe(window);
 });
 
-test('a processor that others need is left to them', async () => {
-  const clock = manyProcessors();
-  const spin = new EventLoopSpin(clock.now);
-  spin.dataCame();
-  clock.time += 3;
-  expect(await clock.during(10)).toBe(1);
-  clock.step = 0.0001;
-  for (let i = 0; i < 20; i++) spin.dataCame();
-  expect(await clock.during(10)).toBe(0);
-  clock.time += 30;
-  spin.dataCame();
-  expect(await clock.during(10)).toBeGreaterThan(2);
-});
-
-test('a machine with one processor never spins', async () => {
-  const clock = manyProcessors(1);
-  const spin = new EventLoopSpin(clock.now);
-  spin.dataCame();
-  expect(await clock.during(10)).toBe(0);
+test.each(['no', '-1', '0.5', '10001'])('UDRBD_POLL_MICROSECONDS=%s is refused', (text) => {
+  expect(() => readPollWindow({ UDRBD_POLL_MICROSECONDS: text })).toThrow('from 0 to 10000');
 });

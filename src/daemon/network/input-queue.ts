@@ -8,7 +8,7 @@
  */
 import { performance } from 'node:perf_hooks';
 import { type Scheduler, type Task, type TimerHandle, type TimerWaiter } from '../../engine/ports';
-import { EventLoopSpin } from '../process/event-loop-spin';
+import { type EventLoopSpin } from '../process/event-loop-spin';
 import { type LongTurns } from '../process/long-turns';
 
 /** Work that is left to the end of an input round. */
@@ -88,7 +88,6 @@ export class InputQueue implements Scheduler {
   private disks: RoundEnd[] = [];
   private lateWriters: RoundEnd[] = [];
   private lastWriters: RoundEnd[] = [];
-  private readonly spin = new EventLoopSpin(() => clock.now());
   private running = false;
   private roundBegan = 0;
   private continued = false;
@@ -97,6 +96,7 @@ export class InputQueue implements Scheduler {
   constructor(
     private readonly onFault: (error: unknown) => void,
     private readonly longTurns?: LongTurns,
+    private readonly spin?: EventLoopSpin,
   ) {}
 
   /** Not when the round began: the process may have stood still since, and the read lease must not cover a read that came meanwhile. */
@@ -125,7 +125,7 @@ export class InputQueue implements Scheduler {
     this.inputs.push(input);
     if (this.running) return;
     this.run();
-    if (soon) this.spin.dataCame();
+    if (soon) this.spin?.dataCame();
   }
   /** Makes `action` an input that comes later, never from within the call. */
   later(action: () => void): void {
