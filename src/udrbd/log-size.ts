@@ -4,7 +4,9 @@
  */
 import { alMaxExtents } from '../metadata/activity-log';
 import { type ActivityLogGeometry } from '../metadata/layout';
+import { type Cluster, diskfulNodes } from './cluster';
 
+const MIB = 1024 ** 2;
 const USUAL_BYTES = 32 * 1024;
 /** Holds the largest al-extents. */
 const LARGE_BYTES = 320 * 1024;
@@ -20,6 +22,16 @@ export const extentsIn = (logBytes?: number): number => alMaxExtents(logGeometry
 /** Undefined for the usual size. */
 export const logBytesFor = (extents: number): number | undefined =>
   extents > extentsIn() ? LARGE_BYTES : undefined;
+
+/** A log that covers the disks, if they are files. On a block device it would take room that existing data or a backup may need. */
+export function defaultLogBytes(cluster: Cluster): number | undefined {
+  const hasBlockDevice = diskfulNodes(cluster).some(({ disk = '' }) => disk.startsWith('/dev/'));
+  return hasBlockDevice ? undefined : logBytesFor((cluster.size ?? 0) / (4 * MIB));
+}
+
+/** The size of a disk file, or 0. A large log comes on top of `--size`, so that it never makes the device smaller. */
+export const fileBytes = ({ size, logBytes }: Cluster): number =>
+  size === undefined ? 0 : size + (logBytes === undefined ? 0 : MIB);
 
 export const isLogSize = (bytes: number): boolean =>
   bytes >= USUAL_BYTES && bytes <= LARGE_BYTES && bytes % 4096 === 0;

@@ -1,6 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
+import { dataBytes } from '../../src/udrbd/join/plan-disk';
+import { logGeometry } from '../../src/udrbd/log-size';
 import { makeFormerDrbd, MIB } from './disk-samples';
 import { Machines, PORT } from './machines';
 
@@ -57,6 +59,26 @@ test.each([
   for (const host of 'ab') await machines.must(host, 'drbdadm', 'down', 'r0');
   expect([await logBlocks('a'), await logBlocks('b')]).toEqual([blocks, blocks]);
 });
+
+test.each([
+  ['--size=25G', [], 8],
+  ['--size=100G', [], 80],
+  ['--size=100G', ['--option=al-extents=6433'], 8],
+])(
+  '%s %j has an activity log of %d blocks, which takes no room from the data',
+  async (size, options, blocks) => {
+    await machines.init('ab', size, ...options);
+    await machines.join('a');
+    const shown = await machines.must('a', 'drbdsetup', 'show', 'r0');
+    const large = [/al-extents\s+65534/, /csums-alg/, /c-max-rate/, /c-min-rate/];
+    expect(large.map((option) => option.test(shown))).toEqual(large.map(() => blocks === 80));
+    const status = await machines.must('a', 'drbdsetup', 'status', '-vs');
+    const usual = dataBytes(parseInt(size.slice('--size='.length)) * 1024 * MIB, logGeometry());
+    expect(Number(/size:(\d+)/.exec(status)?.[1]) * 1024).toBeGreaterThanOrEqual(usual);
+    await machines.must('a', 'drbdadm', 'down', 'r0');
+    expect(await logBlocks('a')).toBe(blocks);
+  },
+);
 
 test.each([
   [32, ['--option=al-extents=65534'], 80],

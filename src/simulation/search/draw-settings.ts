@@ -32,5 +32,6 @@ export function drawSettings(random: RandomStream, layout: readonly string[], is
     ...(random.chance(0.5) ? [`luck ${random.between(1, 99_999)}`] : []),
     ...(random.chance(0.1) ? ['volumes 2'] : []),
     ...(random.chance(0.7) ? [`load ${load.join(' ')}`] : []),
+    ...(random.chance(0.25) ? ['csums-alg crc32c'] : []),
   ];
 }

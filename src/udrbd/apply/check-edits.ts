@@ -13,6 +13,7 @@ import { type ResourceState } from '../join/resource-state';
 import { sizeText } from '../join-notes';
 import { clusterOfText, type ParsedFile, setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { fileBytes } from '../log-size';
 import { refuseSizeOption } from '../size-option';
 
 function refuse(why: string): never {
@@ -124,10 +125,11 @@ function checkNodes(cluster: Cluster, before: Cluster): void {
   }
 }
 
-function checkSize({ cluster: { size }, me }: Joining, { size: was = 0 }: Cluster): void {
+function checkSize({ cluster, me }: Joining, { size: was = 0 }: Cluster): void {
+  const { size } = cluster;
   if (size === undefined || size >= was || me.disk === undefined) return;
   const contents = contentsOf(me.disk);
-  if (contents?.isFile === true && contents.bytes > size)
+  if (contents?.isFile === true && contents.bytes > fileBytes(cluster))
     refuse(
       `'# udrbd: size ${sizeText(size)}' cannot make the disks smaller. Put ${sizeText(was)} back, or more.`,
     );

@@ -7,6 +7,7 @@ import { contentsOf, extentOn } from '../join/disk-contents';
 import { deviceOf, type Joining, mountsOf } from '../join/joining';
 import { isInstalled, run } from '../join/programs';
 import { resourceState } from '../join/resource-state';
+import { fileBytes } from '../log-size';
 import { SetupError } from '../setup-error';
 import { roughSize } from '../sparse-files';
 import { type MountedFileSystem } from './node-messages';
@@ -51,7 +52,8 @@ export function mountedFileSystem({ me }: Joining, backingDevice: string): Mount
  * device brings. With its size fixed, DRBD moves the meta-data away, and lets nobody use that space yet.
  */
 export async function growDisk({ cluster, me: { disk = '' } }: Joining, wanted: number): Promise<void> {
-  const { name, size = 0 } = cluster;
+  const { name } = cluster;
+  const size = fileBytes(cluster);
   const deviceBytes = async (): Promise<number> => (await resourceState(name))?.bytes ?? 0;
   const present = await deviceBytes();
   if (present === 0) throw new SetupError(`${name} is not up`);

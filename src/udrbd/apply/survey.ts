@@ -18,7 +18,7 @@ import { ask } from '../join/programs';
 import { hasContent } from '../join/put-file';
 import { connectedPeers } from '../join/resource-state';
 import { planSetUp, type SetUp } from '../join/set-up';
-import { logGeometry } from '../log-size';
+import { fileBytes, logGeometry } from '../log-size';
 import { mainConfigFile } from '../read-cluster';
 import { sparseWarning } from '../sparse-files';
 import { checkEdits } from './check-edits';
@@ -33,7 +33,8 @@ function diskChanges({ cluster, me }: Joining, { steps, contents }: DiskPlan): C
     : [];
   if (steps.includes('make-file')) return [...changes, { text: `create ${disk}, a sparse file of ${size}` }];
   if (contents === undefined) return changes;
-  if (steps.includes('set-size')) changes.push({ text: `enlarge ${disk} to ${size}` });
+  if (steps.includes('set-size'))
+    changes.push({ text: `enlarge ${disk} to ${sizeText(fileBytes(cluster))}` });
   if (steps.includes('wipe-data'))
     changes.push({
       text: `overwrite ${disk}, which holds ${describeContents(contents)}`,
@@ -98,14 +99,13 @@ function ofPacemaker(joining: Joining): Survey['ofManager'] {
 const retries = ({ cluster, me }: Joining): Action[] =>
   cluster.manager === 'pacemaker' ? retryActions(cluster, [me.name], readCib()) : [];
 
-function roomOf(
-  { cluster: { size = 0, logBytes }, me }: Joining,
-  { steps, contents }: DiskPlan,
-): Survey['room'] {
+function roomOf({ cluster, me }: Joining, { steps, contents }: DiskPlan): Survey['room'] {
   if (me.disk === undefined || (contents === undefined && !steps.includes('make-file'))) return undefined;
+  const size = fileBytes(cluster);
   const bytes = steps.includes('set-size') ? size : (contents?.bytes ?? 0);
   const record = steps.includes('create-md') ? undefined : contents?.metaData[0]?.record;
-  const room = (all: number): number => dataBytes(all, record ?? logGeometry(logBytes), record?.bmMaxPeers);
+  const room = (all: number): number =>
+    dataBytes(all, record ?? logGeometry(cluster.logBytes), record?.bmMaxPeers);
   const grown = contents?.isFile === false ? bytes : Math.max(size, bytes);
   return { now: room(bytes), grown: room(grown) };
 }

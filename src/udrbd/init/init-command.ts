@@ -11,14 +11,13 @@ import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder, TIME
 import { fileDifferences } from '../file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
 import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
-import { extentsIn, logBytesFor } from '../log-size';
+import { defaultLogBytes, extentsIn, logBytesFor } from '../log-size';
 import { isFromInit } from '../join-notes';
 import { asVersion } from '../manager-history';
 import {
   type ClusterFile,
   clusterOfText,
   diskOptionValues,
-  type ParsedFile,
   fileOrInstalled,
   installedFile,
   mainConfigFile,
@@ -131,22 +130,33 @@ function tellNextSteps(cluster: Cluster, output: string, files: readonly string[
   say(1, `    udrbd join ${shellWord(path.basename(output))}`);
 }
 
-const extentsOf = (file: ParsedFile): number =>
-  Math.max(0, ...diskOptionValues(file, 'al-extents').map((value) => parseSize(value) ?? 0));
+function extentsOf(text: string, { name }: Cluster): number {
+  const values = diskOptionValues(clusterOfText(text, `the new file of ${name}`), 'al-extents');
+  return Math.max(0, ...values.map((value) => parseSize(value) ?? 0));
+}
+
+const withOptions = (text: string, { option = [] }: InitArguments, cluster: Cluster): string =>
+  option.reduce((all, one) => withOption(all, one, cluster), text);
+
+/** A new resource gets the activity log that its al-extents need, whether init or `--option` has set them. */
+function withLog(cluster: Cluster, given: InitArguments): Cluster {
+  const draft = { ...cluster, logBytes: defaultLogBytes(cluster) };
+  const extents = extentsOf(withOptions(resourceFile(draft), given, draft), draft);
+  return { ...cluster, logBytes: logBytesFor(extents) };
+}
 
 /** Refuses what drbdadm would, and a file whose edits keep the change from having its effect. */
 function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | undefined): string {
   let text = former === undefined ? resourceFile(cluster) : withCluster(former, cluster);
   if (given.timeouts !== undefined) text = withTimeouts(text, cluster);
-  for (const option of given.option ?? []) text = withOption(text, option, cluster);
-  const extents = extentsOf(clusterOfText(text, `the new file of ${cluster.name}`));
-  const logBytes = former === undefined ? logBytesFor(extents) : cluster.logBytes;
-  if (extents > extentsIn(logBytes))
+  text = withOptions(text, given, cluster);
+  const { logBytes } = cluster;
+  if (extentsOf(text, cluster) > extentsIn(logBytes))
     say(
       2,
       `udrbd: warning: the meta-data of ${cluster.name} were made for al-extents ${extentsIn(logBytes)}, and DRBD uses no more. Only a new resource gets a larger activity log.`,
     );
-  text = sealed(text, { ...cluster, logBytes }, former);
+  text = sealed(text, cluster, former);
   const found = clusterOfText(text, `the new file of ${cluster.name}`);
   refuseSizeOption(found, former && clusterOfText(former.text, cluster.name));
   const outline = ({ nodes, tls }: Cluster): string =>
@@ -169,7 +179,10 @@ async function init(typed: InitArguments): Promise<void> {
   const place = resourceFolder(mainConfigFile());
   const cluster =
     former === undefined
-      ? newCluster(model ? onSameNodes(given, model) : given, await freeNumbers(folder, from), place)
+      ? withLog(
+          newCluster(model ? onSameNodes(given, model) : given, await freeNumbers(folder, from), place),
+          given,
+        )
       : changedCluster(given, former.cluster, place);
   const text = textOf(cluster, given, former);
   const output = given.output ?? `${cluster.name}.res`;

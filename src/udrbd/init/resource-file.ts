@@ -52,7 +52,16 @@ function resourceOptions(cluster: Cluster): string[] {
 /** Extents of 4 MiB: DRBD's default. */
 const USUAL_EXTENTS = 1237;
 
-function activityLog({ size = Infinity }: Cluster): string[] {
+function activityLog({ size = Infinity, logBytes }: Cluster): string[] {
+  if (logBytes !== undefined)
+    return [
+      '# Up to 256 GiB can be in use without waits for the activity log. A crash resyncs what was in use.',
+      `al-extents ${extentsIn(logBytes)};`,
+      '# The most that a resync covers in a second, equal blocks included.',
+      'c-max-rate 1G;',
+      '# It slows down to this while applications use the disk.',
+      'c-min-rate 40M;',
+    ];
   if (size <= USUAL_EXTENTS * 4 * 1024 ** 2) return [];
   return [
     '# Up to 25 GiB can be in use without waits for the activity log. A crash resyncs what was in use.',
@@ -81,6 +90,9 @@ function netOptions(cluster: Cluster): string[] {
     `shared-secret "${secret}";`,
     "# For 'drbdadm verify', which compares the disks.",
     'verify-alg sha256;',
+    ...(cluster.logBytes === undefined
+      ? []
+      : ['# A resync sends only blocks that differ: after a crash, few do.', 'csums-alg sha256;']),
     '# Connecting takes 0.1 seconds, not 0.5: I/O pauses that long when drbdd is restarted.',
     'socket-check-timeout 1;',
     ...pings(cluster),

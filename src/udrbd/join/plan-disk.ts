@@ -11,7 +11,7 @@ import {
 } from '../../metadata/layout';
 import { DEFAULT_BYTES_PER_BIT, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskfulNodes, MAX_PEERS } from '../cluster';
-import { logArguments, logGeometry } from '../log-size';
+import { fileBytes, logArguments, logGeometry } from '../log-size';
 import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { contentsOf, type DiskContents, isEmpty, isInUse, looksUnused } from './disk-contents';
@@ -93,9 +93,8 @@ function refuseCut({ cluster, me }: Joining, disk: Disk, room: number): never {
 
 /** The disk gets new meta-data whatever it had: old UUIDs could make a peer's other data look the same. */
 function keepData(joining: Joining, disk: Disk, growth: readonly DiskStep[]): DiskStep[] {
-  const { size = 0, logBytes } = joining.cluster;
-  const log = logGeometry(logBytes);
-  const room = dataBytes(growth.length > 0 ? size : disk.bytes, log);
+  const log = logGeometry(joining.cluster.logBytes);
+  const room = dataBytes(growth.length > 0 ? fileBytes(joining.cluster) : disk.bytes, log);
   if (endOfData(disk) > room) refuseCut(joining, disk, room);
   // The old meta-data are then no longer where DRBD looks.
   if (growth.length > 0) return [...growth, 'create-md', 'stamp', 'declare-good'];
@@ -114,7 +113,7 @@ function keepData(joining: Joining, disk: Disk, growth: readonly DiskStep[]): Di
 
 function planNewMember(joining: Joining, disk: Disk, mayBeEmpty: boolean): DiskStep[] {
   const { cluster, me, dataOn } = joining;
-  const growth = disk.isFile && disk.bytes < (cluster.size ?? 0) ? (['set-size'] as const) : [];
+  const growth = disk.isFile && disk.bytes < fileBytes(cluster) ? (['set-size'] as const) : [];
   if (growth.length === 0 && disk.bytes < MIN_DEVICE_BYTES)
     throw new SetupError(`${disk.path} has only ${disk.bytes} bytes`);
   if (mayBeEmpty && isEmpty(disk.path, disk))

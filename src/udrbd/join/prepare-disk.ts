@@ -1,7 +1,7 @@
 /** Carries out the steps of plan-disk.ts. */
 import { MAX_PEERS } from '../cluster';
 import { sizeText } from '../join-notes';
-import { logArguments } from '../log-size';
+import { fileBytes, logArguments } from '../log-size';
 import { type DiskContents } from './disk-contents';
 import { type Joining } from './joining';
 import { type DiskPlan, type DiskStep } from './plan-disk';
@@ -27,7 +27,7 @@ export function wipeData(disk: string, { kinds, bytes }: DiskContents): void {
 }
 
 export function prepareDisk({ cluster, me }: Joining, { steps, contents }: DiskPlan): void {
-  const { name, size = 0 } = cluster;
+  const { name } = cluster;
   const { disk = '', minor, id } = me;
   const log = logArguments(cluster.logBytes);
   const meta = (...words: readonly string[]): void =>
@@ -37,7 +37,7 @@ export function prepareDisk({ cluster, me }: Joining, { steps, contents }: DiskP
     detach: () => run('drbdadm', 'detach', name),
     'wipe-meta-data': () => contents && wipeMetaData(disk, contents),
     'wipe-data': () => contents && wipeData(disk, contents),
-    'set-size': () => run('truncate', '-s', sizeText(size), disk),
+    'set-size': () => run('truncate', '-s', sizeText(fileBytes(cluster)), disk),
     'create-md': () =>
       !steps.includes('wipe-data') && contents?.kinds.some((kind) => UNMEASURED_BY_DRBDMETA.includes(kind))
         ? meta('--force', '--ignore-sanity-checks', 'create-md', ...log, `${MAX_PEERS}`)
