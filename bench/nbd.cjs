@@ -8,8 +8,8 @@
  * S: SQLite on ext4, on our block device with two hosts against a loop device on a file (root).
  * With --disk, on files of 8 GiB in that folder of a real disk, with a cold page cache (and then only these, unless --only says otherwise):
  * L: one host against qemu-nbd with direct I/O, and against fio on the bare file. Q: two hosts against QEMU's quorum with direct I/O.
- * Ours have the activity log that `udrbd init` gives. H: as Q, on 100 GiB (only with --only); H2 has that of
- * `init --option al-extents=65534`, and first gets one write in each 4 MiB.
+ * Ours have the activity log that `udrbd init` gives. H: as Q, on 100 GiB (only with --only); H2 has the small log
+ * that a block device gets.
  * C: two hosts against Ceph RBD with two OSDs, on 2 GiB (root; only with --only; see ceph.sh).
  * P: pgbench on ext4, two hosts against a loop device (root). T: seconds for mkfs.ext4 and fstrim of 100 GiB, the same way (root).
  * With --profile, each row is followed by what an operation costs: the servers' time in user space, in the kernel and in their
@@ -38,9 +38,8 @@ const only = argument('only', '');
 const wantedRows = new RegExp(argument('rows', ''));
 const against = argument('against', '');
 const profiles = process.argv.includes('--profile');
-/** As `udrbd init` sets it for a disk of more than 4.8 GiB. */
-const LOG_OF_INIT = { extents: 6433, kibibytes: 32 };
-/** With --option al-extents=65534. */
+/** As `udrbd init` sets them for files of more than 4.8 GiB, and of more than 25 GiB. */
+const USUAL_LOG = { extents: 6433, kibibytes: 32 };
 const LARGE_LOG = { extents: 65534, kibibytes: 320 };
 const realDisk = argument('disk', '');
 /** Of the group that is running: where its files are, and their size in GiB. */
@@ -89,8 +88,8 @@ const bareFile = () => ({
   target: ['--ioengine=io_uring', '--direct=1', `--filename=${sparse('bare.img')}`],
   pids: [],
 });
-function quorum(isDirect = false) {
-  const socket = path.join(folder, 'quorum.sock');
+/** The arguments for QEMU's block node q. */
+function quorumDisks(isDirect) {
   const peer = isDirect
     ? directQemuNbd('remote.img', '-p', '10923', '-b', '127.0.0.1')
     : background('nbdkit', '-f', '-p', '10923', '-i', '127.0.0.1', 'file', sparse('remote.img'));
@@ -98,12 +97,20 @@ function quorum(isDirect = false) {
   const local = `driver=file,node-name=l,filename=${sparse('local.img')}${isDirect ? ',cache.direct=on,aio=native' : ''}`;
   const far = 'driver=nbd,node-name=r,server.type=inet,server.host=127.0.0.1,server.port=10923';
   const both = 'driver=quorum,node-name=q,children.0=l,children.1=r,vote-threshold=2';
-  const blockdevs = [local, far, both].flatMap((text) => ['--blockdev', text]);
+  return { blockdevs: [local, far, both].flatMap((text) => ['--blockdev', text]), pids: [peer] };
+}
+const fileDisk = () => ({
+  blockdevs: ['--blockdev', `driver=file,node-name=q,filename=${sparse('fuse.img')}`],
+  pids: [],
+});
+function quorum(isDirect = false) {
+  const socket = path.join(folder, 'quorum.sock');
+  const { blockdevs, pids } = quorumDisks(isDirect);
   const server = ['--nbd-server', `addr.type=unix,addr.path=${socket}`];
   const exported = ['--export', 'nbd,id=e,node-name=q,name=,writable=on'];
   const pid = background('qemu-storage-daemon', ...blockdevs, ...server, ...exported);
   awaitFile(socket);
-  return { target: nbd(socket), pids: [pid, peer] };
+  return { target: nbd(socket), pids: [pid, ...pids] };
 }
 /** Two replicas on one host, and fio as the client that writes to both. */
 function gluster() {
@@ -147,18 +154,17 @@ function ceiling() {
   awaitFile(socket);
   return { target: nbd(socket), pids: [pid, peer] };
 }
-function qemuFuse() {
+function qemuFuse({ blockdevs, pids } = fileDisk()) {
   const point = path.join(folder, 'fuse');
   fs.writeFileSync(point, '');
-  const file = `driver=file,node-name=f,filename=${sparse('fuse.img')}`;
-  const exported = `fuse,id=e,node-name=f,mountpoint=${point},writable=on`;
-  const pid = background('qemu-storage-daemon', '--blockdev', file, '--export', exported);
+  const exported = `fuse,id=e,node-name=q,mountpoint=${point},writable=on`;
+  const pid = background('qemu-storage-daemon', ...blockdevs, '--export', exported);
   for (let i = 0; i < 200 && fs.statSync(point).size === 0; i++) pause(25);
   const loop = execFileSync('losetup', ['-f', '--show', '--direct-io=on', point]).toString().trim();
   undo.push(() => execFileSync('losetup', ['-d', loop]));
-  return { target: block(loop), pids: [pid] };
+  return { target: block(loop), pids: [pid, ...pids] };
 }
-/** Nothing is replicated, and no process serves. A file system made on QEMU 7.2's FUSE export cannot be mounted. */
+/** Nothing is replicated, and no process serves. */
 function plainLoop() {
   const loop = execFileSync('losetup', ['-f', '--show', sparse('plain.img')])
     .toString()
@@ -167,8 +173,9 @@ function plainLoop() {
   return { target: block(loop), pids: [] };
 }
 const ours =
-  (hosts, variables = {}, prepare = () => undefined, program = udrbd, log = LOG_OF_INIT) =>
+  (hosts, variables = {}, prepare = () => undefined, program = udrbd, chosenLog) =>
   () => {
+    const log = chosenLog ?? (gibibytes > 25 ? LARGE_LOG : USUAL_LOG);
     const directory = fs.mkdtempSync(path.join(folder, 'lab-'));
     const devices = path.join(directory, 'alpha/dev');
     const lab = new Lab(directory, { ...variables, UDRBD_DEVICE_DIR: devices }, program);
@@ -206,6 +213,13 @@ const ours =
         prepare(exec);
         this.pids = names.map(lab.pid);
       },
+      /** A Primary that has lost its peer is fast. */
+      check() {
+        const status = exec('drbdadm', 'status');
+        if (status.split('disk:UpToDate').length - 1 === hosts) return;
+        const logs = names.map((host) => execFileSync('tail', ['-20', lab.runFile(host, 'drbdd.log')]));
+        throw new Error(`not all disks are UpToDate:\n${status}${logs.join('\n')}`);
+      },
     };
     server.restart();
     return server;
@@ -232,10 +246,10 @@ const r32 = job('randread', '4k', 32);
 const seq = job('write', '1m', 8);
 /** Each round is the first that a new daemon serves. */
 const afterUp = (kind) => ({ ...kind, isFirst: true });
-const eachExtent = { ...job('write:4092k', '4k', 32), once: true, count: 25000 };
 const fill = { ...seq, once: true };
 /** A flush after so many writes, which takes its turn like one. */
 const committed = (iodepth, fsync) => ({ ...job('randwrite', '4k', iodepth), fsync });
+const transactions = { custom: pgbench, unit: 'a second' };
 const onBlockDevice = { UDRBD_BLOCK_DEVICES: 'yes' };
 const groups = [
   {
@@ -329,16 +343,12 @@ const groups = [
     needs: ['fio', 'qemu-nbd', 'qemu-storage-daemon'],
     servers: {
       ours: ours(2),
-      large: ours(2, {}, undefined, udrbd, LARGE_LOG),
+      small: ours(2, {}, undefined, udrbd, USUAL_LOG),
       theirs: others(() => quorum(true), 2),
     },
     rows: [
       ['H1: real disk, replicated, 4k write and flush in turn, 100 GiB', committed(1, 1)],
-      [
-        'H2: as H1, with al-extents 65534 and all extents active',
-        { ...committed(1, 1), first: eachExtent },
-        'large',
-      ],
+      ['H2: the same with al-extents 6433', committed(1, 1), 'small'],
     ],
   },
   {
@@ -357,9 +367,18 @@ const groups = [
   {
     key: 'P',
     realGibibytes: 8,
-    needs: ['pg_config', 'runuser', 'mkfs.ext4', 'losetup'],
-    servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
-    rows: [['P1: real disk, pgbench with 8 clients', { custom: pgbench, unit: 'a second' }]],
+    needs: ['pg_config', 'qemu-storage-daemon', 'runuser', 'mkfs.ext4', 'losetup'],
+    servers: {
+      ours: ours(2, onBlockDevice),
+      theirs: others(plainLoop, 2, onBlockDevice),
+      single: ours(1, onBlockDevice),
+      quorum: () => qemuFuse(quorumDisks(true)),
+    },
+    rows: [
+      ['P1: real disk, pgbench with 8 clients', transactions],
+      ['P2: as P1, with one host', transactions, 'single'],
+      ["P3: as P1, against QEMU's quorum under a loop device", transactions, 'ours', 'quorum'],
+    ],
   },
   {
     key: 'T',
@@ -444,7 +463,12 @@ const deviceOf = ({ target }) =>
 function fileSystemOf(server) {
   if (server.mounted === undefined) {
     const point = fs.mkdtempSync(path.join(folder, 'mnt-'));
-    execFileSync('mkfs.ext4', ['-q', '-F', '-E', 'lazy_itable_init=0,lazy_journal_init=0', deviceOf(server)]);
+    // Zeroes are written out: otherwise a file system on QEMU 7.2's FUSE export cannot be mounted.
+    execFileSync(
+      'mkfs.ext4',
+      ['-q', '-F', '-E', 'nodiscard,lazy_itable_init=0,lazy_journal_init=0', deviceOf(server)],
+      { env: { ...env, UNIX_IO_NOZEROOUT: '1' } },
+    );
     execFileSync('mount', [deviceOf(server), point]);
     // The processes of a database that was stopped at once may outlast it.
     undo.push(() =>
@@ -509,7 +533,7 @@ function emptyPageCache() {
   execFileSync('find', [folder, '-type', 'f', '-size', '+1G', '-exec', 'sh', '-c', script, 'sh', '{}', '+']);
 }
 function measure(server, kind, runtime = seconds) {
-  const { rw, bs, iodepth, unit, fsync, custom, once, count } = kind;
+  const { rw, bs, iodepth, unit, fsync, custom, once } = kind;
   if (custom !== undefined) return custom(server, runtime);
   if (gibibytes > 1) emptyPageCache();
   const before = cpu(server.pids);
@@ -521,7 +545,6 @@ function measure(server, kind, runtime = seconds) {
     `--iodepth=${iodepth}`,
     `--size=${gibibytes * 1000}m`,
     ...(fsync === undefined ? [] : [`--fsync=${fsync}`]),
-    ...(count === undefined ? [] : [`--number_ios=${count}`]),
   ];
   if (!once) args.push('--time_based', `--runtime=${runtime}`, '--norandommap', '--randrepeat=0');
   args.push('--output-format=json');
@@ -541,7 +564,6 @@ const range = (values, digits) =>
 function compare(name, kind, pair) {
   const results = [[], []];
   // Extents that are not active yet, and code that is not compiled yet, are not what is compared.
-  if (kind.first) measure(pair[0], kind.first);
   if (!kind.isFirst) for (const server of pair) measure(server, kind, warmUp);
   // Who goes first changes with each round: it may find the processors in another state.
   for (let round = 0; round < rounds; round++)
@@ -549,6 +571,7 @@ function compare(name, kind, pair) {
       if (kind.isFirst) pair[i].restart?.();
       results[i].push(measure(pair[i], kind));
     }
+  for (const server of pair) server.check?.();
   const [a, b] = results.map((list) => list.map(({ value }) => value));
   const [c, d] = results.map((list) => median(list.map((one) => one.cpu)));
   const ratios = a.map((value, i) => value / b[i]);
