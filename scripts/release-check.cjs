@@ -9,7 +9,7 @@ const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
 const { pageOf, resultOf, writePages } = require('./evidence/page.cjs');
-const { hashOfPrograms, runsOn, stepsOf } = require('./evidence/records.cjs');
+const { hashOfPrograms, runsOn, stepsOf, writeCommitted } = require('./evidence/records.cjs');
 const suites = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
@@ -22,7 +22,7 @@ const recordedSteps = () => stepsOf(suites, runsOn(root, hashOfPrograms(root)));
 function nameOfCode() {
   const git = (...words) => spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? '';
   const commit = git('log', '-1', '--format=%h of %cs');
-  const isChanged = git('status', '--porcelain', '--', '.', ':!*.md') !== '';
+  const isChanged = git('status', '--porcelain', '--', '.', ':!*.md', ':!*/runs.txt') !== '';
   const source = commit === '' ? '' : ` (commit ${commit}${isChanged ? ', with changes' : ''})`;
   return `the programs with the hash \`${hashOfPrograms(root)}\`${source}`;
 }
@@ -61,6 +61,7 @@ function main() {
   if (values['dry-run']) return 0;
   const steps = recordedSteps();
   writePages(root, pageOf(nameOfCode(), steps));
+  writeCommitted(root, hashOfPrograms(root));
   for (const step of steps)
     console.log(
       [`${step.name}: ${resultOf(step).replaceAll('*', '')}`, ...new Set(step.run?.lacks)].join('\n  '),

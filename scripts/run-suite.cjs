@@ -74,7 +74,8 @@ async function main([name, ...given]) {
   const hash = isRecorded ? attempt(() => hashOfPrograms(root)) : undefined;
   const run = await execute(name, suite, words);
   const isWhole = process.env.UDRBD_RELEASE !== undefined || suite.part === undefined;
-  if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run }));
+  const times = { ended: Date.now(), seconds: Math.round(process.uptime()) };
+  if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run, ...times }));
   return run.status;
 }
 

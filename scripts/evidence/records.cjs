@@ -4,6 +4,9 @@ const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
 
+/** The runs behind EVIDENCE.md, after a line with their hash. */
+const COMMITTED = 'scripts/evidence/runs.txt';
+
 /** Of what users install, without the manual and the build's version: every commit changes that, also one of the evidence. */
 function hashOfPrograms(root) {
   const below = (folder) =>
@@ -29,10 +32,22 @@ function addRun(root, hash, run) {
   fs.appendFileSync(path.join(root, '.evidence', hash), `${JSON.stringify(run)}\n`);
 }
 
+const linesOf = (file) => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8').match(/.+/g) : null) ?? [];
+
+/** Those of this clone and the committed ones, oldest first. */
 function runsOn(root, hash) {
-  const file = path.join(root, '.evidence', hash);
-  const lines = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split('\n') : [];
-  return lines.filter((line) => line !== '').map((line) => JSON.parse(line));
+  const [committedHash, ...committed] = linesOf(path.join(root, COMMITTED));
+  const lines = [
+    ...(committedHash === hash ? committed : []),
+    ...linesOf(path.join(root, '.evidence', hash)),
+  ];
+  return Array.from(new Set(lines), (line) => JSON.parse(line)).sort((a, b) => a.ended - b.ended);
+}
+
+/** The build is reproducible, so another clone of the same sources can go on from these runs. */
+function writeCommitted(root, hash) {
+  const lines = [hash, ...runsOn(root, hash).map((run) => JSON.stringify(run))];
+  fs.writeFileSync(path.join(root, COMMITTED), `${lines.join('\n')}\n`);
 }
 
 /**
@@ -67,4 +82,4 @@ const stepsOf = (suites, runs) =>
     return { name, suite, ...outcome, isOpen: outcome.state !== 'passed' && !isExcused };
   });
 
-module.exports = { addRun, hashOfPrograms, runsOn, stepsOf };
+module.exports = { addRun, hashOfPrograms, runsOn, stepsOf, writeCommitted };

@@ -4,7 +4,13 @@ import os from 'node:os';
 import path from 'node:path';
 
 const { pageOf, pagesOfManual, withFigures } = require('../../scripts/evidence/page.cjs');
-const { addRun, hashOfPrograms, runsOn, stepsOf } = require('../../scripts/evidence/records.cjs');
+const {
+  addRun,
+  hashOfPrograms,
+  runsOn,
+  stepsOf,
+  writeCommitted,
+} = require('../../scripts/evidence/records.cjs');
 
 const root = path.join(__dirname, '../..');
 
@@ -78,5 +84,23 @@ test('a run counts for the same programs of a later commit, and for no others', 
   expect(runsOn(tree, build('0.2.2', 'flush()'))).toEqual([PASS]);
   expect(runsOn(tree, build('0.2.2', ''))).toEqual([]);
   expect(() => addRun(tree, hash, PASS)).toThrow('changed during the run');
+  fs.rmSync(tree, { recursive: true });
+});
+
+test('another clone goes on from the committed runs, and counts each once and in its order', () => {
+  const tree = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-evidence-'));
+  for (const name of ['.evidence', 'scripts/evidence'])
+    fs.mkdirSync(path.join(tree, name), { recursive: true });
+  const [earlier, later] = [
+    { ...PASS, ended: 1 },
+    { ...FAIL, ended: 2 },
+  ];
+  const cloneHas = (run: object): void =>
+    fs.writeFileSync(path.join(tree, '.evidence/abc'), JSON.stringify(run));
+  cloneHas(later);
+  writeCommitted(tree, 'abc');
+  expect(runsOn(tree, 'abc')).toEqual([later]);
+  cloneHas(earlier);
+  expect([runsOn(tree, 'abc'), runsOn(tree, 'def')]).toEqual([[earlier, later], []]);
   fs.rmSync(tree, { recursive: true });
 });
