@@ -53,3 +53,8 @@ test('each later change gives a higher version: committed or not, and without gi
     fs.rmSync(folder, { recursive: true });
   }
 });
+
+test("drbd-proxy prints a version whose numbers LINSTOR's satellite can parse", () => {
+  const printed = execFileSync(path.join(root, 'bin/drbd-proxy'), ['--version'], { encoding: 'utf8' });
+  expect(printed).toMatch(/^drbd-proxy \(udrbd\) \d{1,9}\.\d{1,9}\.\d{1,9}\+\d{14}\n$/);
+});

@@ -10,4 +10,6 @@ export const proxyLogPath = (directory: string): string => path.join(directory, 
 export type Reply = { readonly output: string } | { readonly error: string };
 
 declare const __UDRBD_VERSION__: string | undefined;
-export const RELEASE = typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown';
+/** LINSTOR's satellite does not start unless each of the three numbers fits in 31 bits, so the build's time follows them. */
+export const RELEASE =
+  typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__.replace(/\d{10,}$/, '0+$&') : 'unknown';
