@@ -688,3 +688,13 @@ test('a daemon that crashes just after its disk has lost the cache resyncs the a
   const history = parseHistory([...(layouts.get('tiebreaker-io-error') ?? []), steps].join('; '));
   expect(playHistory(history)).toBe('a gets an I/O error although a majority is well and connected');
 });
+
+test.each(['kill', 'power-off'])(
+  'a flush waits for a new UUID if I/O resumes while a lost connection is still being closed (%s)',
+  (fault) => {
+    const steps = `lag a b 5.1 data,; lag a c 5.1 data,; write,; refuse-writes a,; ${fault} b`;
+    expect(
+      playHistory(parseHistory([...(layouts.get('three-disks') ?? []), steps].join('; '))),
+    ).toBeUndefined();
+  },
+);

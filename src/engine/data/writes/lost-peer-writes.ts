@@ -1,5 +1,6 @@
 /** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { isConnected } from '../../facts/derived';
 import { becomes } from '../../facts/transitions';
 import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
@@ -14,9 +15,10 @@ import { noteLostCopies } from './own-cache';
 import { resendFrom } from './retained-data';
 import { type PeerDeviceChange } from '../../model/state-change';
 
-/** Treats every write that is not yet durable on the peer as failed there. */
-export function loseRequests(connection: Connection): void {
+/** Treats every write that is not yet durable on the peer as failed there. When I/O resumes, this can come before `connectionLost`. */
+export function loseRequests(connection: Connection, areResent = false): void {
   const { resource, io } = connection;
+  if (!isConnected(connection)) noteUnflushed(connection, areResent);
   io.sentWrites.closeEpoch();
   const lost = io.sentWrites.takeAll();
   if (lost.some((request) => isOnlyKeptCopy(request, connection))) writeAgain(resource, [connection]);
@@ -58,10 +60,9 @@ export function connectionLost(connection: Connection): void {
   const { resource, io } = connection;
   const areRetained = resource.isSuspended && connection.options.protocol !== 'A';
   forgetSentTo(connection, areRetained);
-  noteUnflushed(connection, areRetained);
-  noteLostCopies(connection);
   doubtIncomplete(connection);
   if (!areRetained) return loseRequests(connection);
+  noteUnflushed(connection, true);
   setUnflushedBits(connection);
   io.sentWrites.closeEpoch();
 }
@@ -112,8 +113,9 @@ function setUnflushedBits({ io, peerNodeId }: Connection): void {
 }
 
 /** On connection loss, records the exposed UUID if the peer may lack writes that will not be resent. */
-function noteUnflushed({ peerDevices }: Connection, areRetained: boolean): void {
-  for (const peerDevice of peerDevices)
+function noteUnflushed(connection: Connection, areRetained: boolean): void {
+  noteLostCopies(connection);
+  for (const peerDevice of connection.peerDevices)
     if (hasUnflushed(peerDevice, areRetained)) peerDevice.known.unflushedUuid = peerDevice.device.exposedUuid;
 }
 

@@ -27,11 +27,11 @@ export function stateCommitted(change: StateChange): void {
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
   change.devices.forEach(stopWaitingForWrites);
+  for (const { peers } of change.devices) peers.forEach(forgetUnflushed);
   if (isSuspended(change, 'old')) for (const link of change.links) settleRetainedWrites(change, link);
   if (change.resource.devices.filter(reviewHeldForUuid).length > 0) restartAllWrites(change.resource);
   reviewRetainedWrites(change.resource);
   for (const { device, peers } of change.devices) {
-    peers.forEach(forgetUnflushed);
     peers.forEach(noteAttachedDisk);
     peers.forEach(noteNewTarget);
     for (const peer of peers) {

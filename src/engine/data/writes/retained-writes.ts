@@ -42,6 +42,6 @@ export function releaseRetainedWrites(connection: Connection): void {
 /** No write that these peers lack completes: it is repeated after the new current UUID. On a Secondary it fails. */
 function restartWrites(resource: Resource, lost: readonly Connection[]): void {
   writeAgain(resource, lost);
-  for (const connection of lost) loseRequests(connection);
+  for (const connection of lost) loseRequests(connection, true);
   for (const device of resource.devices) completionWithheld(device);
 }
