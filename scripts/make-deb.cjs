@@ -37,7 +37,6 @@ function addControl() {
 
 const folder = path.resolve(process.argv[2] ?? '.');
 addCommonFiles('vendor-completions');
-write('usr/lib/ocf/resource.d/linbit/drbd', text('packaging/ocf/drbd'), 0o755);
 addControl();
 const made = spawnSync('dpkg-deb', ['--root-owner-group', '--build', tree, folder], { encoding: 'utf8' });
 if (made.status !== 0) throw new Error(`dpkg-deb: ${made.error ?? made.stderr}`);

@@ -13,7 +13,7 @@ const [folder = '.', release = '1'] = process.argv.slice(2);
 function otherFiles() {
   return fs
     .readdirSync(tree, { recursive: true })
-    .filter((name) => !/^(etc|usr\/lib\/u?drbd|usr\/share\/doc)\//.test(name))
+    .filter((name) => !/^(etc|usr\/lib\/(u?drbd|ocf)|usr\/share\/doc)\//.test(name))
     .filter((name) => !fs.lstatSync(path.join(tree, name)).isDirectory())
     .map((name) => `/${name}`);
 }

@@ -59,6 +59,7 @@ function addSystemFiles(zshFolder) {
   for (const folder of ['modprobe.d', 'modules-load.d', 'tmpfiles.d'])
     for (const name of names(`packaging/${folder}`).filter(ofRoot))
       write(`usr/lib/${folder}/${name}`, placed(`packaging/${folder}/${name}`));
+  write('usr/lib/ocf/resource.d/linbit/drbd', text('packaging/ocf/drbd'), 0o755);
   write('usr/lib/udev/rules.d/66-udrbd.rules', text('packaging/udev/66-udrbd.rules'));
   write('usr/lib/drbd/scripts/drbd-service-shim.sh', placed('packaging/drbd-service-shim.sh'), 0o755);
   for (const name of names('packaging/completions'))

@@ -46,6 +46,8 @@ set -- remove
 %files
 %config(noreplace) /etc/drbd.conf
 %dir /etc/drbd.d
+# An agent that an administrator has put there stays.
+%config(noreplace) /usr/lib/ocf/resource.d/linbit/drbd
 /usr/lib/drbd
 /usr/lib/udrbd
 %doc /usr/share/doc/udrbd

@@ -6,9 +6,14 @@ import path from 'node:path';
 import { areInstalled } from '../programs';
 import { SystemdHost, whatIsMissingToBoot } from './systemd-host';
 
+const AGENTS = '/usr/lib/ocf/resource.d/linbit';
+const README = fs.readFileSync(path.resolve(__dirname, '../../packaging/README.md'), 'utf8');
+const COPY_AGENT = /^agents=[^`]*/m.exec(README)?.[0];
+
 const missing = whatIsMissingToBoot();
 if (missing !== undefined) process.stderr.write(`SKIPPED: no test of the RPM: ${missing}\n`);
-const onMachine = missing === undefined && areInstalled('rpm', 'rpmbuild') ? test : test.skip;
+const onMachine =
+  missing === undefined && areInstalled('rpm', 'rpmbuild', `${AGENTS}/drbd`) ? test : test.skip;
 
 const RESOURCE =
   'resource r0 { on booted { device minor 0; disk /var/disk0; meta-disk internal; address 127.0.0.1:7788; node-id 0; } }';
@@ -33,6 +38,7 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
   for (const release of ['1', '2']) host.write(`/root/${release}.rpm`, build(release));
   await host.boot();
   const installed = await host.sh(`rm -rf /etc/drbd.conf /etc/drbd.d /var/lib/drbd
+    cp -a --parents ${AGENTS} /root; rm -r ${AGENTS}
     rpm --install --nodeps /root/1.rpm; systemctl is-enabled drbdd; systemctl is-active drbdd; rpm --verify --nodeps udrbd`);
   expect(installed).toBe('enabled\nactive\n');
 
@@ -44,6 +50,12 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
     '2 UpToDate\n',
   );
   expect(host.journal()).toContain('drbdd hands over');
+
+  // 8 is OCF_RUNNING_PROMOTED. No Pacemaker runs that could take the score.
+  const monitored = await host.sh(`cd /root; ${COPY_AGENT}
+    for tool in crm_master crm_attribute; do ln -sf /bin/true /usr/sbin/$tool; done
+    OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r0 OCF_RESKEY_CRM_meta_interval=0 ${AGENTS}/drbd monitor >&2 || echo $?`);
+  expect(monitored).toBe('8\n');
 
   const left = await host.sh(`rpm --erase udrbd
     ls -d /usr/lib/udrbd /usr/sbin/drbdd /dev/drbd0 /run/udrbd/control.sock /etc/systemd/system/*/drbd* /etc/drbd.d/* 2>/dev/null || :

@@ -226,3 +226,12 @@ test('a port that firewalld has not opened is named, with the command', async ()
     `firewall-cmd --permanent --add-port=${PORT}/tcp`,
   );
 });
+
+test('a port that ufw denies is named too', async () => {
+  await machines.init('ab', '--size=16M');
+  const rules = `Status: active\n${PORT}/tcp  DENY  Anywhere\n1${PORT}/tcp  ALLOW  Anywhere`;
+  fs.writeFileSync(machines.file('ufw'), `#!/bin/sh\necho '${rules}'`, { mode: 0o755 });
+  expect(await machines.must('a', 'sh', '-c', 'PATH=$PWD:$PATH udrbd join r0.res')).toContain(
+    `ufw allow ${PORT}/tcp`,
+  );
+});

@@ -108,7 +108,7 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
   const needsQuorum = cluster.nodes.length + leavers.length > 2;
   if (leavers.includes(primary) || (primary.isMoved === true && needsQuorum))
     refuse(
-      `${primary.name} is Primary, and this change takes it away. Move the service to another node first ('crm resource move', or umount there).`,
+      `${primary.name} is Primary, and this change takes it away. Move the service to another node first ('crm resource move', 'pcs resource move', or umount there).`,
     );
   const isSwitching = members.some(switchesTls);
   const away = isSwitching || members.some(({ changesDisk }) => changesDisk) ? 1 : 0;

@@ -20,6 +20,7 @@ export function firewallWarnings({ cluster, me }: Joining): string[] {
     return warning('firewalld', closed, `firewall-cmd ${words} && firewall-cmd --permanent ${words}`);
   }
   const rules = (isInstalled('ufw') && ask('ufw', 'status')) || '';
-  const closed = /^Status: active/.test(rules) ? ports.filter((port) => !rules.includes(port)) : [];
+  const isAllowed = (port: string): boolean => new RegExp(`\\b${port}\\b.* (ALLOW|LIMIT)`).test(rules);
+  const closed = /^Status: active/.test(rules) ? ports.filter((port) => !isAllowed(port)) : [];
   return warning('ufw', closed, closed.map((port) => `ufw allow ${port}`).join(' && '));
 }

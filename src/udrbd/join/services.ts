@@ -6,6 +6,7 @@ import { SetupError } from '../setup-error';
 import { resourceTarget, scrubTimer } from '../systemd-names';
 import { type Action, actionIf } from './action';
 import { backupActions, hasBackupUnits } from './backup-timer';
+import { missingAgent } from './drbd-agent';
 import { deviceOf, hasUnits, type Joining } from './joining';
 import { planPacemaker, type Stage } from './pacemaker';
 import { ask, enableAndStart, isActive, isEnabled, isInstalled, run } from './programs';
@@ -18,7 +19,6 @@ const NEEDED: Readonly<Record<Manager, Readonly<Record<string, string>>>> = {
     pacemakerd: 'pacemaker',
     crm_node: 'pacemaker-cli-utils',
     '/usr/lib/ocf/resource.d/heartbeat/Filesystem': 'resource-agents',
-    '/usr/lib/ocf/resource.d/linbit/drbd': 'drbd-utils',
   },
   reactor: { 'drbd-reactor': 'drbd-reactor' },
 };
@@ -53,6 +53,7 @@ function checkNeeds(joining: Joining): void {
     ...(manager !== undefined && NEEDED[manager]),
   };
   const missing = Object.entries(programs).flatMap(([program, name]) => (isInstalled(program) ? [] : name));
+  if (manager === 'pacemaker') missing.push(...missingAgent());
   if (missing.length > 0)
     throw new SetupError(`install ${listed(missing)} on this node, and run the command again`);
   const units = [
