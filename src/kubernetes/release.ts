@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
+import { dropCleanPagesNow } from '../system/file-calls-now';
 
 /** In a bundle __dirname is dist/. */
 export const OWN_ROOT = path.resolve(__dirname, '..');
@@ -56,6 +57,8 @@ function flush(file: string): void {
   const fd = fs.openSync(file, 'r');
   try {
     fs.fsyncSync(fd);
+    // Cached pages count against the memory limit of the pod that wrote them, also while the daemon uses them.
+    dropCleanPagesNow(fd);
   } finally {
     fs.closeSync(fd);
   }

@@ -13,6 +13,8 @@ import { type Service } from './service';
 import { loadStorageModules } from './storage-modules';
 import { hasSystemd, isPackageInstalled, systemdService } from './systemd-service';
 
+const NODE_PROGRAM = `${OWN_ROOT}/bin/node`;
+
 const currentIn = (directory: string): string => path.join(directory, 'current');
 const service = (): Service => (hasSystemd() ? systemdService : plainProcess);
 const connect = (): ReturnType<typeof connectToDaemon> =>
@@ -44,8 +46,17 @@ function environmentOf(directory: string, settings: readonly string[]): Record<s
   };
 }
 
+function checkExecutable(directory: string): void {
+  try {
+    fs.accessSync(NODE_PROGRAM, fs.constants.X_OK);
+  } catch {
+    throw new Error(`The node must allow programs in ${directory} (the chart's value 'directory').`);
+  }
+}
+
 /** Makes this release the one that runs, now and after a boot. Throws why not; a running daemon then stays as it is. */
 export async function installHere(directory: string, settings: readonly string[]): Promise<void> {
+  checkExecutable(directory);
   const environment = environmentOf(directory, settings);
   const running = runningRelease();
   if (isForeign(running))
@@ -73,9 +84,7 @@ export async function installHere(directory: string, settings: readonly string[]
 
 async function reload(): Promise<void> {
   const client = await connect();
-  const reply = await client
-    .reload([process.execPath, `${OWN_ROOT}/bin/drbdd`])
-    .finally(() => client.close());
+  const reply = await client.reload([NODE_PROGRAM, `${OWN_ROOT}/bin/drbdd`]).finally(() => client.close());
   if (reply.infoTexts.length > 0 || !isSuccess(reply.code))
     throw new Error(`The running daemon keeps serving. ${reply.infoTexts.join(' ')}`);
 }

@@ -6,6 +6,8 @@ import { run } from './service';
 export const LOAD_STORAGE_MODULES = [
   'modprobe',
   '--all',
+  // The daemon's own. Without systemd or udev nothing loads them on demand.
+  ...['fuse', 'loop'],
   ...['dm_thin_pool', 'dm_snapshot', 'dm_crypt', 'dm_cache', 'dm_writecache', 'bcache'],
 ];
 

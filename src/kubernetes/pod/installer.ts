@@ -72,11 +72,12 @@ export class Installer {
   private async onNode(...words: readonly string[]): Promise<void> {
     placeRelease(this.release);
     const enter = ['--target', '1', '--mount', '--uts', '--ipc', '--net', '--cgroup'];
-    const command = ['node', 'udrbd-node'].map((name) => `${this.release}/bin/${name}`);
+    // The image's Node: pages of the release's would be charged to this pod, and the daemon locks them in memory.
+    const command = [`/proc/${process.pid}/exe`, `${this.release}/bin/udrbd-node`];
     const env = { PATH: SYSTEM_PATH };
     const { exitCode, stdout, stderr } = await runToEnd(['nsenter', ...enter, ...command, ...words], { env });
     process.stdout.write(stdout);
-    const hint = [126, 127].includes(exitCode) ? `\n${cannotRun(this.directory)}` : '';
+    const hint = [126, 127].includes(exitCode) ? '\nThe node needs glibc 2.28 or newer and libstdc++.' : '';
     if (exitCode !== 0) throw new Error(`${stderr.trim() || `${words[0]}: exit code ${exitCode}`}${hint}`);
   }
 
@@ -92,6 +93,3 @@ export class Installer {
     return (await this.client.dump(undefined, PATIENCE)).map(({ name }) => name);
   }
 }
-
-const cannotRun = (directory: string): string =>
-  `The node needs glibc 2.28 or newer and libstdc++, and must allow programs in ${directory} (the chart's value 'directory').`;
