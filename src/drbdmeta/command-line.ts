@@ -2,6 +2,7 @@
  * drbdmeta's options (metadata.md 8.1), scanned as GNU getopt_long does: options anywhere, long names abbreviated.
  */
 import { type LongOption, scanOptions } from '../options/getopt-long';
+import { whyNotOffered } from '../options/not-offered';
 import { parseNumber } from './number-text';
 import { Refusal } from './refusal';
 
@@ -161,7 +162,8 @@ export function parseCommandLine(argv: readonly string[], programName: string): 
   if (argv.length < 3) throw new UsageError('');
   const scan = scanOptions(argv, { program: programName, long: () => TABLE, short: TABLE });
   for (const option of scan.options) {
-    if (option.kind === 'bad') throw new UsageError(`${option.message}\n`);
+    if (option.kind === 'bad')
+      throw new UsageError(`${whyNotOffered(programName, argv) ?? option.message}\n`);
     RULES.get(option.name)?.set(options, option.value ?? '');
   }
   return { options, words: scan.operands, reordered: scan.reordered };

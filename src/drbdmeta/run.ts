@@ -8,6 +8,7 @@ import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL, INDEX_V07_INTERNAL } from '../meta
 import { type Format } from '../metadata/meta-record';
 import { isLegalBytesPerBit } from '../metadata/superblock-check';
 import { majorOf, minorOf } from './block-store';
+import { whyNotOffered } from '../options/not-offered';
 import { parseCommandLine, UsageError, type CommandLine, type Options } from './command-line';
 import { COMMANDS, type CommandRule } from './command-table';
 import { refuseDiskOfDaemon } from './disk-of-daemon';
@@ -50,7 +51,10 @@ async function dispatch(line: CommandLine, io: DrbdmetaIo): Promise<number> {
   const host = io.host ?? realHost(io.env);
   const target = parseTarget(line.words, host);
   const rule = COMMANDS.get(target.command);
-  if (rule === undefined) return refuse(20, `Unknown command '${target.command}'.\n`);
+  if (rule === undefined) {
+    const reason = whyNotOffered(io.programName, [target.command]) ?? `Unknown command '${target.command}'.`;
+    return refuse(20, `${reason}\n`);
+  }
   const minor = minorOfWord(line.words[0] ?? '-');
   const { options, reordered } = line;
   const modifies = changesDisk(rule, target.command, options);
