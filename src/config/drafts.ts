@@ -20,6 +20,7 @@ import {
   type Volume,
   type VolumeWritten,
 } from './model';
+import { DEFAULT_TIME_LIMITS } from './time-limits';
 
 /** The model while it is being built: the same objects, writable. Everything outside this room sees them read-only. */
 type Draft<T, Changed> = { -readonly [K in keyof Omit<T, keyof Changed>]: T[K] } & Changed;
@@ -163,9 +164,7 @@ export function newConfig(nodeName: string): ConfigDraft {
       udevAlwaysUseVnr: false,
       minorCount: 0,
       dialogRefresh: 1,
-      cmdTimeoutShort: 5,
-      cmdTimeoutMedium: 600,
-      cmdTimeoutLong: 0,
+      ...DEFAULT_TIME_LIMITS,
       usageCount: 'ask',
     },
     common: undefined,

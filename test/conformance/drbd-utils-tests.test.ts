@@ -1,5 +1,5 @@
 /**
- * drbd-utils' own tests (drbdadm.md section 16), unmodified, with our programs first in PATH: all files of tests/v9 but
+ * drbd-utils' own tests (drbdadm.md section 16), with our programs first in PATH: all files of tests/v9 but
  * the message scripts, which test/drbdsetup/message-scripts.test.ts runs.
  */
 import { spawnSync } from 'node:child_process';
@@ -31,6 +31,10 @@ function asIn934(text: string): string {
   return PROXY_NAMES.reduce((all, [old, now]) => all.replaceAll(old, now), repaired);
 }
 
+/** One test of 9.34 adjusts a new path, for which 9.36 also recreates the proxy's connection (test/proxy/control.test.ts). */
+const withoutRecreatedProxy = (text: string): string =>
+  text.replace(/^\$ .*adjust_proxy_no_path.*$/m, '$& | grep -v ^drbd-proxy-ctl');
+
 /** Releases before 9.26 have a harness for events2 alone. */
 function isOf922(place: string): boolean {
   const script = path.join(place, 'events2-no-resources.test');
@@ -60,10 +64,9 @@ else if (reason !== undefined) reportMissing(reason);
       }
       const files = fs.readdirSync(place).filter((file) => /^(?!events2-|show-).*\.test$/.test(file));
       const size = isOf922(place) ? SIZE_OF_9_22 : SIZE;
-      if (size === SIZE_OF_9_22) {
-        for (const file of files.map((name) => path.join(place, name)))
-          fs.writeFileSync(file, asIn934(fs.readFileSync(file, 'utf8')));
-      }
+      const update = size === SIZE_OF_9_22 ? asIn934 : withoutRecreatedProxy;
+      for (const file of files.map((name) => path.join(place, name)))
+        fs.writeFileSync(file, update(fs.readFileSync(file, 'utf8')));
       const result = spawnSync('bash', [clitest, ...files], {
         cwd: place,
         encoding: 'utf8',

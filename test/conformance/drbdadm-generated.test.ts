@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { drbdadm, isCutOff, withoutAnnouncement } from '../drbdadm/run-drbdadm';
+import { drbdadm, isCutOff, withoutAnnouncement, withoutTimeLimits } from '../drbdadm/run-drbdadm';
 import { generateCommand, generateConfig, type GeneratedConfig, Random } from './drbdadm-generator';
 import { generateRareConfig } from './drbdadm-rare-generator';
 import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
@@ -123,7 +123,7 @@ withRealTool.each([
           if (real.exit === 10) counts.invalid += 1;
           const same =
             own.exit === real.exit &&
-            ordered(args, withoutStackedDevices(own.stdout)) ===
+            ordered(args, withoutStackedDevices(withoutTimeLimits(own.stdout))) ===
               ordered(args, withoutStackedDevices(as934(real.stdout)));
           const place = real.exit !== 10 || firstLine(own.stderr) === firstLine(real.stderr);
           if (same && place) continue;

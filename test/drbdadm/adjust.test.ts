@@ -163,3 +163,16 @@ test('--skip-net and --skip-disk leave out their half', async () => {
   expect(await commands('--skip-disk')).toEqual(net);
   expect(await commands()).toEqual([...net, ...disk]);
 });
+
+test('the wait for a new peer may outlast the time limit of its connect', async () => {
+  const at = (name: string): string => path.join(directory, name);
+  const replaced = config.replace(/global \{[^}]*\}/, '').replace('node-id 2', 'node-id 3');
+  fs.writeFileSync(at('drbd.conf'), `global { disable-ip-verification; cmd-timeout-short 2; }\n${replaced}`);
+  fs.writeFileSync(at('show'), running());
+  const script = `#!/bin/sh\necho $1 >>${at('calls')}\ncase $1 in wait-*) /bin/sleep 2.2;; esac\n`;
+  fs.writeFileSync(at('drbdsetup'), script, { mode: 0o755 });
+  const words = ['-c', at('drbd.conf'), '-s', at('drbdsetup'), 'adjust', 'r1'];
+  const answer = await drbdadm('alpha', words, { FAKE_DRBDSETUP_SHOW: at('show'), UDRBD_RUN_DIR: at('run') });
+  expect(answer).toMatchObject({ exit: 0 });
+  expect(fs.readFileSync(at('calls'), 'utf8')).toContain('connect\nwait-connect-connection\ndel-peer\n');
+}, 30_000);

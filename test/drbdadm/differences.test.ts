@@ -289,3 +289,23 @@ test('the registry of configurations is in the run directory; handlers find thei
     "Don't know which config file belongs to resource r9, trying default ones...",
   );
 });
+
+test('dump shows the time limits that are not the defaults of 9.36', async () => {
+  const file = path.join(directory, 'drbd.conf');
+  fs.writeFileSync(
+    file,
+    `global { cmd-timeout-short 10; cmd-timeout-medium 30; cmd-timeout-long 0; }\n${plain}`,
+  );
+  const { stdout } = await drbdadm('alpha', ['-c', file, '-d', 'dump']);
+  expect(stdout).toContain('global {\n    cmd-timeout-medium 30;\n}\n');
+});
+
+test('a command on meta-data passes over diskless volumes of all', async () => {
+  const other = plain.replace('r0', 'r1').replace('minor 0', 'minor 1').replaceAll('7789', '7790');
+  const file = configured(plain.replace('/dev/a', 'none') + other);
+  expect(await drbdadm('alpha', ['-c', file, '-d', 'dump-superblock', 'all'])).toEqual({
+    exit: 0,
+    stdout: 'drbdmeta 1 v09 /dev/a internal dump-superblock --output-format=json\n',
+    stderr: '',
+  });
+});

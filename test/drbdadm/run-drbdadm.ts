@@ -39,3 +39,6 @@ export async function drbdadm(
 /** The real tool lets the end of the file close a resource; we take the file for cut off. */
 export const isCutOff = (stderr: string): boolean =>
   stderr.includes("Parse error: '}' expected,\n\tbut got ''\n");
+
+/** `dump` shows them since 9.36. */
+export const withoutTimeLimits = (stdout: string): string => stdout.replace(/^ {4}cmd-timeout-.*\n/gm, '');

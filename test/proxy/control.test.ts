@@ -25,6 +25,7 @@ function run(program: string, ...words: readonly string[]): { status: number | n
     __DRBD_NODE__: 'alice',
     UDRBD_CONFIG: file('drbd.conf'),
     UDRBD_PROXY_METRICS: 'socket',
+    FAKE_DRBDSETUP_SHOW: file('shown'),
   };
   const { status, stdout, stderr } = spawnSync(path.join(programs, program), words, {
     env,
@@ -40,6 +41,14 @@ function configure(proxy: string): void {
     file('drbd.conf'),
     `resource r0 { ${volume} proxy { ${proxy} } ${on('alice', a)} ${on('bob', b)} }`,
   );
+}
+/** DRBD runs, and connects to this port of its proxy. */
+function showRunning(port: number): void {
+  const ends = `_this_host ipv4 ${a.host}:7915; _remote_host ipv4 ${a.host}:${port};`;
+  const connection = (id: number): string =>
+    `connection { _peer_node_id ${id}; path { ${ends} } net { _name bob; } }`;
+  const peer = Number(/new-peer r0 (\d)/.exec(run('drbdadm', '-d', 'new-peer', 'r0').text)?.[1]);
+  fs.writeFileSync(file('shown'), `resource r0 { _this_host { node-id ${1 - peer}; } ${connection(peer)} }`);
 }
 const adjustments = (): readonly string[] =>
   run('drbdadm', '-d', 'adjust', 'r0')
@@ -64,6 +73,9 @@ test('proxy-up starts the proxy, adjust finds what differs, and proxy-down remov
   });
   expect(metrics).toContain('udrbd_proxy_buffer_limit_bytes{connection="r0-bob-alice"} 104857600\n');
 
+  showRunning(7816);
+  expect(adjustments().slice(0, 2).join('\n')).toMatch(/^del connection .*\nadd connection .*:7815 /);
+  showRunning(7815);
   expect(adjustments()).toEqual([]);
   configure('memlimit 100M; plugin { lz4; }');
   expect(adjustments()).toEqual(['set plugin r0-bob-alice 0 lz4']);

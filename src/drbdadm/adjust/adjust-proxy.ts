@@ -1,5 +1,5 @@
 /** `adjust` for DRBD Proxy (drbdadm.md 13.3). */
-import { type OptionList, type PluginEntry } from '../../config/model';
+import { type Connection, type OptionList, type PluginEntry } from '../../config/model';
 import { findOption } from '../../options/catalogue';
 import { parseConfigNumber } from '../../options/value';
 import { type DeferredList, type Scheduled } from '../planning/deferred-list';
@@ -110,6 +110,7 @@ function adjustProxy(
   running: ProxySettings | undefined,
   list: DeferredList,
   path: ProxiedPath,
+  isRenewed: boolean,
 ): void {
   const schedule = new ProxySchedule(scope, list, path);
   if (running === undefined) {
@@ -118,15 +119,21 @@ function adjustProxy(
   }
   const now = pluginTexts(running.plugins);
   const wanted = pluginTexts(path.own.plugins);
-  if (memoryDiffers(running, path) || pluginsMoved(now, wanted)) schedule.recreate();
+  if (isRenewed || memoryDiffers(running, path) || pluginsMoved(now, wanted)) schedule.recreate();
   else schedule.plugins(changePlugins(path, now, wanted));
 }
 
-export function scheduleProxies(scope: Scope, proxies: RunningProxies, list: DeferredList): void {
+/** `renewed`: connections that get a new path. Their proxy may still have the addresses of the old one. */
+export function scheduleProxies(
+  scope: Scope,
+  proxies: RunningProxies,
+  list: DeferredList,
+  renewed: readonly Connection[] = [],
+): void {
   for (const connection of scope.connections) {
     const path = proxiedPath(scope, connection);
     if (path === undefined) continue;
     const running = proxies(proxyConnectionName(path), formerProxyConnectionName(path));
-    adjustProxy(scope, running, list, path);
+    adjustProxy(scope, running, list, path, renewed.includes(connection));
   }
 }

@@ -241,6 +241,8 @@ function adjustConnections(run: Run): void {
   const removed = scope.named === undefined ? surplus : [];
   for (const connection of removed) removePeer(run, connection);
   cancelWaits(run, changes, removed);
+  const renewed = changes.flatMap((change) => (change.newPaths.length > 0 ? [change.connection] : []));
+  scheduleProxies(scope, run.context.proxies, run.list, renewed);
 }
 
 const runningByName = new WeakMap<Config, ReadonlyMap<string, Resource>>();
@@ -280,10 +282,7 @@ export function scheduleAdjust(scope: Scope, context: AdjustContext, list: Defer
   adjustResource(run);
   createMinors(run, changes);
   if (!context.skipDisk) adjustDisks(run, changes);
-  if (!context.skipNet) {
-    adjustConnections(run);
-    scheduleProxies(scope, context.proxies, list);
-  }
+  if (!context.skipNet) adjustConnections(run);
 }
 
 /** `sh-list-adjustable`: would `adjust` have anything to do? */

@@ -13,6 +13,7 @@ import {
   type SectionOptions,
   type Volume,
 } from '../../config/model';
+import { DEFAULT_TIME_LIMITS } from '../../config/time-limits';
 
 export interface DumpSettings {
   /** -v: hosts, devices and connections as they are after everything was worked out. */
@@ -90,6 +91,13 @@ function sections(depth: number, options: SectionOptions): string {
   );
 }
 
+const changedTimeLimits = ({ global }: Config): readonly string[] =>
+  (['Short', 'Medium', 'Long'] as const).flatMap((length) => {
+    const key = `cmdTimeout${length}` as const;
+    const line = `${indent(1)}cmd-timeout-${length.toLowerCase()} ${global[key]};\n`;
+    return global[key] === DEFAULT_TIME_LIMITS[key] ? [] : [line];
+  });
+
 function globalSection(config: Config, settings: DumpSettings): string {
   const { global } = config;
   const lines = [
@@ -97,6 +105,7 @@ function globalSection(config: Config, settings: DumpSettings): string {
     ...(global.minorCount === 0 ? [] : [`${indent(1)}minor-count ${global.minorCount};\n`]),
     ...(global.dialogRefresh === 1 ? [] : [`${indent(1)}dialog-refresh ${global.dialogRefresh};\n`]),
     ...(global.usageCount === 'ask' ? [] : [`${indent(1)}usage-count ${global.usageCount};\n`]),
+    ...changedTimeLimits(config),
   ];
   if (lines.length === 0 && !settings.verbose) return '';
   return `global {\n${lines.join('')}}\n\n`;

@@ -10,7 +10,7 @@ import { afterDeferred, setState } from '../state/transaction';
 import { type Answer, invalid, OK, okOrRefuse, refuse } from './answer';
 import { allocateBitmapSlots } from './bitmap-slots';
 
-/** Milliseconds after which the request is answered; the connection is made in any case. The tools wait five seconds. */
+/** Milliseconds after which the request is answered; the connection is made in any case. The tools wait five or ten seconds. */
 const PATIENCE = 2000;
 
 /** Connections that are to be made as soon as they are StandAlone. The latest request counts. */
