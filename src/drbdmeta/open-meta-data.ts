@@ -22,6 +22,7 @@ import { findDefect, isExternalIndex, isTooLargeDevice } from '../metadata/super
 import { SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
 import { DiskInUse, openBlockStore, type BlockStore, type OpenFlags } from './block-store';
 import { hexDump } from './hex-dump';
+import { freeTrackingSlot } from './free-slot';
 import { deleteLastKnown, loadLastKnown, saveLastKnown, type LastKnown } from './last-known-size';
 import { MetaDevice } from './meta-device';
 import { errorCode, errorText } from '../control/program/system-error';
@@ -247,6 +248,7 @@ function accept(
 ): MetaData {
   device.area = areaOf(layout);
   clipSize(tool, record, layout.usableSectors);
+  if (tool.modifies && tool.format === 'v09') freeTrackingSlot({ device, layout, record }, raw);
   return { device, found, record, layout, raw, lastKnown, superblockWritten: false };
 }
 

@@ -3,12 +3,13 @@
  * broken in its last line changes nothing.
  */
 import fs from 'node:fs';
+import { initializedActivityLog } from '../metadata/activity-log';
 import { parseDump, DumpSyntaxError } from '../metadata/dump-parser';
 import { bitmapWordsPerSlot } from '../metadata/bitmap-geometry';
 import { placeLayout } from '../metadata/layout';
-import { freshRecord, type Format, type MetaRecord } from '../metadata/meta-record';
+import { freshRecord, hasCounters, type Format, type MetaRecord } from '../metadata/meta-record';
 import { isExternalIndex, isLegalBytesPerBit } from '../metadata/superblock-check';
-import { MAX_PEERS } from '../metadata/superblock-flags';
+import { DeviceFlag, MAX_PEERS } from '../metadata/superblock-flags';
 import { BitmapCollector } from './bitmap-collector';
 import { alignedBuffer } from './aligned-buffer';
 import { invalidateBefore } from './create-md';
@@ -192,8 +193,9 @@ function write(tool: Tool, md: MetaData, collector: BitmapCollector | undefined)
     writer.end();
     device.flush();
   }
-  // Flags and sizes as the dump says; the activity log is not touched.
-  md.record = record;
+  // A dump has no activity log. If it was taken before apply-al, the log on the disk is the only one, and stays.
+  if (!hasCounters(tool.format) && (record.flags & DeviceFlag.AL_CLEAN) !== 0)
+    device.write('md_initialize_common:AL', initializedActivityLog(record), layout.alByte);
   if (!writeSuperblock(tool, md)) {
     tool.io.stderr('Writing failed\n');
     return -1;

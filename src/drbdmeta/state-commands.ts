@@ -1,11 +1,10 @@
 /*
  * The small commands: dstate, outdate, invalidate, device UUID, wipe-md, forget-peer (metadata.md 9.3 to 9.8).
  */
-import { bitmapBytes } from '../metadata/layout';
 import { hasCounters, type MetaRecord } from '../metadata/meta-record';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
-import { alignedBuffer } from './aligned-buffer';
 import { daySlot } from './day-zero';
+import { freeSlot } from './free-slot';
 import { isVoteFor, removeVotes } from '../control/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
 import { closeMetaData, openMetaData, uuidText, writeSuperblock, type MetaData } from './open-meta-data';
@@ -147,23 +146,4 @@ export function forgetPeer(tool: Tool): number {
     Object.assign(peer, { bitmapIndex: -1, flags: 0, bitmapUuid, bitmapDagtag });
     return update(tool, md);
   });
-}
-
-/**
- * An unused slot has all changes since day 0: it gets the bits of another unused one, or all bits. None is cleared, since
- * the slot is the peer's until the superblock is written.
- */
-function freeSlot({ device, layout, record }: MetaData, slot: number): void {
-  const { effectiveSize, bmBytesPerBit, bmMaxPeers: slots, peers } = record;
-  const unused = [...Array(slots).keys()].find((index) => peers.every((one) => one.bitmapIndex !== index));
-  const total = Math.min(bitmapBytes(effectiveSize, bmBytesPerBit, slots), layout.bitmapAreaBytes);
-  const buffer = alignedBuffer(slots << 20);
-  for (let at = 0; at < total; at += buffer.length) {
-    const part = buffer.subarray(0, total - at);
-    const words = new Uint32Array(part.buffer, part.byteOffset, part.length / 4);
-    device.read('forget_peer', part, layout.bitmapByte + at);
-    for (let word = slot; word < words.length; word += slots)
-      words[word] = (words[word] ?? 0) | (unused === undefined ? ~0 : (words[word - slot + unused] ?? 0));
-    device.write('forget_peer', part, layout.bitmapByte + at);
-  }
 }

@@ -11,7 +11,8 @@ export interface MarkedBits {
 
 /**
  * Marks `extents` (ascending) in `chunk`, which holds the bitmap bytes [chunkStart, chunkStart + chunk.length) of the
- * area. chunkStart is a multiple of 4 * maxPeers or the extents lie within. Returns the number of bits that changed.
+ * area. chunkStart is a multiple of 4 * maxPeers or the extents lie within. Returns how many of the first `countedBits` of
+ * each slot changed.
  */
 export function markExtents(
   chunk: Uint8Array,
@@ -19,6 +20,7 @@ export function markExtents(
   extents: ArrayLike<number>,
   bytesPerBit: number,
   maxPeers: number,
+  countedBits = Infinity,
 ): MarkedBits {
   const bits = bitsPerExtent(bytesPerBit);
   const view = viewOf(chunk);
@@ -34,7 +36,8 @@ export function markExtents(
       const before = view.getUint32(at, true);
       const after = (before | mask) >>> 0;
       if (after === before) continue;
-      newlySet += popCount(after ^ before);
+      const left = Math.max(0, countedBits - 32 * Math.floor((chunkStart + at) / 4 / maxPeers));
+      newlySet += popCount((after ^ before) & (2 ** Math.min(left, 32) - 1));
       view.setUint32(at, after, true);
     }
   }

@@ -1,4 +1,4 @@
-/** create-md converts between v08 and v09, and keeps what the next resync needs. */
+/** Meta-data that are converted, restored or taken over keep what the next resync needs. */
 import fs from 'node:fs';
 import { AL_BLOCK_BYTES, encodeAlTransaction } from '../../src/metadata/activity-log';
 import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL } from '../../src/metadata/layout';
@@ -80,14 +80,19 @@ class Disk {
     encodeAlTransaction(transaction, ring.subarray(0, AL_BLOCK_BYTES));
     this.write(layoutFor(this.geometry).alByte, ring);
   }
-  applyLog() {
+  /** As DRBD 9.3.5 leaves it after cbt-start: feature bits, and a bookmark in slot 0. */
+  startTracking(): void {
+    for (const offset of [31, 1399])
+      this.write(layoutFor(this.geometry).superblockByte + offset, Uint8Array.of(7));
+  }
+  run(...command: string[]) {
     return runHere(scratch, [
       '--force',
       '-',
       this.geometry.format,
       'disk',
       this.geometry.indexWord,
-      'apply-al',
+      ...command,
     ]);
   }
   /** Of a bitmap with one slot. */
@@ -133,7 +138,7 @@ describe.each(['internal', 'flex-external'])('%s meta data', (place) => {
     disk.activate(SECTORS / 8192 - 1);
     await disk.createMd('v09');
     expect(disk.record.flags).toBe(crashed);
-    expect((await disk.applyLog()).stderr).toContain('Marked additional 4096 KB');
+    expect((await disk.run('apply-al')).stderr).toContain('Marked additional 4096 KB');
     expect(disk.setWords()).toEqual(Array.from({ length: 32 }, (_, word) => WORDS - 32 + word));
   });
 
@@ -177,4 +182,48 @@ test('nor does a bitmap of larger blocks', async () => {
     changes: 0,
     stderr: expect.stringContaining('bitmap-block-size of 65536'),
   });
+});
+
+test('apply-al counts no bit beyond the end of the device', async () => {
+  const disk = await Disk.created('v09', 'internal');
+  disk.change((record) =>
+    Object.assign(record, { flags: DeviceFlag.PRIMARY_IND, effectiveSize: 8192 + 35 * 8 }),
+  );
+  disk.activate(1);
+  expect((await disk.run('apply-al')).stderr).toContain('Marked additional 140 KB');
+});
+
+test.each([
+  ['empties the activity log', DeviceFlag.AL_CLEAN, 0],
+  ['keeps an activity log that was not applied before the dump', 0, 32],
+])('restore-md %s', async (_, clean, words) => {
+  const disk = await Disk.created('v09', 'internal');
+  disk.change((record) => (record.flags = DeviceFlag.PRIMARY_IND | clean));
+  const { stdout } = await disk.run('dump-md');
+  fs.writeFileSync(scratch.file('dump'), stdout.replace(/^This_is_an_unclean.*/m, ''));
+  disk.activate(1);
+  expect(await disk.run('restore-md', 'dump')).toMatchObject({ status: 0 });
+  expect(await disk.run('apply-al')).toMatchObject({ status: 0 });
+  expect(disk.setWords()).toHaveLength(words);
+});
+
+test("the slot of DRBD's changed block tracking does not become an unused one with too few bits", async () => {
+  const disk = await Disk.created('v09', 'internal');
+  disk.startTracking();
+  expect(await disk.run('dstate')).toMatchObject({ status: 0, changes: 0 });
+  expect(await disk.run('apply-al')).toMatchObject({ status: 0 });
+  expect(disk.setWords().length).toBe(WORDS);
+});
+
+test('create-md takes the first UUID and disk state from its options', async () => {
+  const disk = await Disk.created(
+    'v09',
+    'internal',
+    1,
+    '--initial-current-uuid=1234567890ABCDEE',
+    '--consistent',
+    '--uptodate',
+  );
+  const flags = DeviceFlag.AL_CLEAN | DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE;
+  expect(disk.record).toMatchObject({ currentUuid: 0x1234567890abcdeen, flags });
 });

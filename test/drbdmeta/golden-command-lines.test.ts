@@ -2,6 +2,7 @@ import crypto from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import zlib from 'node:zlib';
+import { initializedAlBlock } from '../../src/metadata/activity-log';
 import { goldenFolder, goldenImages, goldenRegion } from '../metadata/golden-images';
 import { runHere, ScratchHost } from './scratch-host';
 
@@ -136,9 +137,20 @@ function lastKnownFiles(): Record<string, string> {
   );
 }
 
+/** The recordings are older than drbd-utils 9.35, since which restore-md writes an empty activity log. */
+function eraseEmptyLog(): void {
+  const fd = fs.openSync(scratch.file('disk.img'), 'r+');
+  const [block, empty] = [Buffer.alloc(4096), initializedAlBlock()];
+  const isEmptyAt = (at: number): boolean => fs.readSync(fd, block, 0, 4096, at) > 0 && block.equals(empty);
+  for (let at = fs.fstatSync(fd).size - 8192; isEmptyAt(at); at -= 4096) fs.writeSync(fd, ZEROS, 0, 4096, at);
+  fs.closeSync(fd);
+}
+
 async function outcome(test: GoldenCase): Promise<object> {
   prepare(test);
   const result = await runHere(scratch, test.args);
+  if (result.status === 0 && test.args.includes('restore-md') && test.image.startsWith('blank:'))
+    eraseEmptyLog();
   return {
     rc: result.status,
     stdout: normal(result.stdout),
