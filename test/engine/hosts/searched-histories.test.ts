@@ -588,6 +588,10 @@ test.each([
     'four-disks-client',
     'lag b d 1.1 data,; lag c b 2.1 data,; lag c d 4.6,; isolate a,; isolate e, 100 ms; down c, 2090 ms; heal a e,; heal a c,; heal c e,; up c',
   ],
+  [
+    'five-disks',
+    'luck 40878; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait, until completion 3; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; heal',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
