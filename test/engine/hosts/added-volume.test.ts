@@ -7,7 +7,8 @@ import { DiskState, ReplicationState } from '../../../src/control/contract/state
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';
 import { setLink } from './clients';
-import { type TestHost, threeInSync, twoInSync } from './two-hosts';
+import { grow, resizeTo } from './grown-disks';
+import { DATA_SECTORS, type TestHost, threeInSync, twoInSync } from './two-hosts';
 
 const DISK = '/dev/sdb';
 const { Diskless, UpToDate } = DiskState;
@@ -98,4 +99,41 @@ test('a peer that returns while it is being fenced, with one volume Outdated, la
   expect(a.write(file, 0, new Uint8Array(4096).fill(7))).toBe(0);
   world.run(20_000);
   expect([b.disk, b.contents()[0]]).toEqual([UpToDate, 7]);
+});
+
+function twoVolumes(net: object = {}) {
+  const { world, a, b } = twoInSync(1, net);
+  const first = a.open(true);
+  for (const host of [a, b]) adjust(host);
+  world.run(5000);
+  a.must(firstData);
+  world.run(30_000);
+  return { world, a, b, files: [first, a.open(true)] };
+}
+
+test('each volume grows by what its own disks allow', () => {
+  const { world, a, b } = twoVolumes();
+  grow([a, b], 1 << 20);
+  a.machine.medium(DISK).size += 1 << 20;
+  for (const minor of [0, 1]) a.must(resizeTo({ minor }));
+  world.run(10_000);
+  for (const { engine } of [a, b])
+    expect([0, 1].map((minor) => engine.minors.get(minor)?.size)).toEqual([DATA_SECTORS + 2048, 2048]);
+});
+
+test('one volume replicates while the other resyncs without replication', () => {
+  const { world, a, b, files } = twoVolumes({ protocol: 'A' });
+  const toA = { resource: 'r0', peerNodeId: a.nodeId };
+  const options = { 'resync-without-replication': true, 'c-max-rate': 16_384, 'c-min-rate': 0 };
+  b.must({ command: 'peer-device-options', ...toA, volume: 0, options, setDefaults: false });
+  a.log.length = 0;
+  a.must({ command: 'invalidate-remote', resource: 'r0', peerNodeId: b.nodeId, volume: 0 });
+  for (let round = 0; round < 100; round++) {
+    for (const file of files) expect(a.write(file, 0, new Uint8Array(4096).fill(round))).toBe(0);
+    world.run(20);
+  }
+  expect(world.runUntil(() => b.inSyncWith(a), 30_000)).toBe(true);
+  expect(a.kernelLog()).toContain('replication( no -> yes )');
+  expect(a.kernelLog()).not.toContain('conn(');
+  expect([b.contents()[0], b.machine.medium(DISK).readNow(0, 512)[0]]).toEqual([99, 99]);
 });

@@ -83,3 +83,22 @@ test('a peer without the option is refused, and both say why', () => {
     expect(connection.refusal).toEqual({ kind: 'setting', option: 'load-balance-paths' });
   }
 });
+
+test('nobody listens on a path that is deleted, or after a disconnect', () => {
+  const { world, a, b } = twoInSync(1, BALANCED);
+  const [added, removed] = [
+    jest.spyOn(world.network, 'addListener'),
+    jest.spyOn(world.network, 'removeListener'),
+  ];
+  for (const end of [
+    () => changeSecondPath('del-path', a, b),
+    () => a.must({ command: 'disconnect', resource: 'r0', peerNodeId: b.nodeId, force: false }),
+  ]) {
+    added.mockClear();
+    changeSecondPath('new-path', a, b);
+    world.run(1000);
+    const [listener] = added.mock.calls[0] ?? [];
+    end();
+    expect(removed.mock.calls.some(([one]) => one === listener)).toBe(true);
+  }
+});

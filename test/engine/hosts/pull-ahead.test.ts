@@ -232,3 +232,14 @@ test('the resync keeps the link busy, and its queue short', () => {
   expect(most).toBeLessThan(0.4 * 2_500_000);
   expect(world.now() - began).toBeLessThan((1.2 * 12 * MIB) / 2500);
 });
+
+test('the resync ends although its cancelled requests overtake the news that the source is Ahead', () => {
+  const { world, a, b, file } = congestedPair({ 'congestion-fill': 128 });
+  burst(a, file, 4 * MIB, 1);
+  world.runUntil(() => b.replication(a) === ReplicationState.SyncTarget, 10_000);
+  world.run(500);
+  world.network.link(a.address, b.address).lag.data = 400;
+  burst(a, file, 4 * MIB, 2);
+  expect([a.replication(b), b.replication(a)]).toEqual([ReplicationState.Ahead, ReplicationState.SyncTarget]);
+  expectToCatchUp(world, a, b);
+});

@@ -91,7 +91,6 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
     peerDevice.next.resyncActive = false;
     if (!clean) {
       device.next.disk = DiskState.Inconsistent;
-      peerDevice.next.pdsk = DiskState.UpToDate;
       return;
     }
     if (!stable) return;

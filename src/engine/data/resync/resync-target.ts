@@ -63,6 +63,8 @@ export function shortenPace(run: TargetRun, sectors: number): void {
 }
 
 function sectorBudget(run: TargetRun, now: number): number {
+  // Else a slow disk's queue grows at the speed of the link, and application I/O waits behind it.
+  if (run.writing >= run.peerDevice.connection.options.maxBuffers * 8) return 0;
   const { arrived, inFlight } = run;
   const input = { arrived, inFlight, elapsed: now - run.lastTick, linkWindow: run.linkWindow?.sectors };
   const decision = decideRate(rateSettings(run.peerDevice), run.plan, input);
