@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { InputQueue } from '../../src/daemon/network/input-queue';
 import { encryptStream } from '../../src/daemon/network/peer-encryption';
-import { type ByteStream, type Endpoint, type StreamReceiver } from '../../src/engine/ports';
+import { type ByteStream, type Endpoint, Errno, type StreamReceiver } from '../../src/engine/ports';
 import { throwing } from '../daemon/port-waiters';
 import { until } from '../until';
 import { hasOpenssl, makeCertificates } from './certificates';
@@ -23,7 +23,7 @@ class Wire implements ByteStream {
   readonly sent: Buffer[] = [];
   other: Wire | undefined;
   onWrite: (() => unknown) | undefined;
-  private receiver: StreamReceiver | undefined;
+  receiver: StreamReceiver | undefined;
 
   setReceiver(receiver: StreamReceiver): void {
     this.receiver = receiver;
@@ -102,3 +102,66 @@ class Wire implements ByteStream {
     fs.rmSync(folder, { recursive: true, force: true });
   },
 );
+
+(hasOpenssl ? describe : describe.skip)('a peer that goes away', () => {
+  let folder = '';
+  beforeAll(() => {
+    folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-wire-'));
+    makeCertificates(path.join(folder, 'keys'), [
+      { name: 'host', names: ['DNS:alpha'], usage: ['serverAuth', 'clientAuth'] },
+    ]);
+  });
+  afterAll(() => fs.rmSync(folder, { recursive: true, force: true }));
+
+  function shakeHands(wire: Wire, isServer: boolean): Promise<ByteStream | string> {
+    const file = (name: string): string => path.join(folder, 'keys', `${name}.pem`);
+    const keys = {
+      authorities: file('ca-cert'),
+      certificate: file('host-cert'),
+      privateKey: file('host-key'),
+    };
+    return new Promise((resolve) =>
+      encryptStream(
+        queue,
+        wire,
+        [],
+        { ...keys, isServer, peerName: 'alpha', timeout: 20_000 },
+        {
+          onEncrypted: resolve,
+          onNotEncrypted: (reason, lasting) =>
+            resolve(lasting || reason === 'no answer in time' ? reason : 'retry'),
+        },
+      ),
+    );
+  }
+  function wires(): readonly [Wire, Wire] {
+    const [client, server] = [new Wire(), new Wire()];
+    [client.other, server.other] = [server, client];
+    return [client, server];
+  }
+
+  test.each([0, Errno.ECONNRESET] as const)(
+    'during the handshake is tried again at once, errno %i',
+    async (error) => {
+      const [client, server] = wires();
+      server.other = undefined;
+      server.onWrite = () =>
+        [client, server].map((wire) => queue.later(() => wire.receiver?.onClosed(error)));
+      expect(await Promise.all([shakeHands(client, false), shakeHands(server, true)])).toEqual([
+        'retry',
+        'retry',
+      ]);
+    },
+  );
+
+  test('after the handshake is noticed', async () => {
+    const [client, server] = wires();
+    const [own, peer] = await Promise.all([shakeHands(client, false), shakeHands(server, true)]);
+    if (typeof own === 'string' || typeof peer === 'string') throw new Error('the handshake has failed');
+    const onClosed = jest.fn();
+    own.setReceiver({ onBytes: () => undefined, onClosed, onDrained: () => undefined });
+    client.receiver?.onClosed(0);
+    await until('the close is reported', () => onClosed.mock.calls.length > 0);
+    for (const stream of [own, peer]) stream.destroy();
+  });
+});

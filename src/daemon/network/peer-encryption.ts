@@ -161,6 +161,8 @@ export function encryptStream(
   const timer = setTimeout(() => fail('no answer in time', false), timeout);
   plain.on('error', onError);
   plain.on('close', () => fail('the peer closed the connection', false));
+  // Node's server would wait until the timeout. An alert that came before the end is reported first.
+  plain.on('end', () => setImmediate(() => over || plain.destroy()));
   const onSecure = (socket: tls.TLSSocket): void => {
     // Not left to Node (rejectUnauthorized), which hangs up before it tells why.
     if (!socket.authorized)
