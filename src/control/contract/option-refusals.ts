@@ -53,7 +53,11 @@ export function netOptionRefusals(options: NetOptions, digests: KnownDigests): r
   } = options;
   const found: OptionRefusal[] = [];
   if (transport !== '' && transport !== 'tcp')
-    found.push({ option: 'transport', code: ErrorCode.CreateTransport });
+    found.push({
+      option: 'transport',
+      code: ErrorCode.CreateTransport,
+      info: `transport ${transport} is not supported: udrbd has only tcp`,
+    });
   if (options['allow-two-primaries'] === true && protocol !== 'C')
     found.push({ option: 'allow-two-primaries', code: ErrorCode.NotProtocolC });
   if (protocol === 'A' && options.fencing === 'resource-and-stonith')

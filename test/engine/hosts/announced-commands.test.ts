@@ -274,3 +274,12 @@ test('a late yes to a state change that has timed out does not answer the next o
   cluster.until(() => codes.length > 0);
   expect(cluster.isPrimary(a)).toBe(false);
 });
+
+test('transport rdma2 is refused by name', () => {
+  const { a } = twoInSync();
+  const options = { _name: 'far', transport: 'rdma2' };
+  expect(a.request({ command: 'new-peer', ...r0, peerNodeId: 2, options })).toEqual({
+    code: ErrorCode.CreateTransport,
+    infoTexts: ['transport rdma2 is not supported: udrbd has only tcp'],
+  });
+});
