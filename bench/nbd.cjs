@@ -88,8 +88,8 @@ const bareFile = () => ({
   target: ['--ioengine=io_uring', '--direct=1', `--filename=${sparse('bare.img')}`],
   pids: [],
 });
-/** The arguments for QEMU's block node q. */
-function quorumDisks(isDirect) {
+function quorum(isDirect = false) {
+  const socket = path.join(folder, 'quorum.sock');
   const peer = isDirect
     ? directQemuNbd('remote.img', '-p', '10923', '-b', '127.0.0.1')
     : background('nbdkit', '-f', '-p', '10923', '-i', '127.0.0.1', 'file', sparse('remote.img'));
@@ -97,20 +97,12 @@ function quorumDisks(isDirect) {
   const local = `driver=file,node-name=l,filename=${sparse('local.img')}${isDirect ? ',cache.direct=on,aio=native' : ''}`;
   const far = 'driver=nbd,node-name=r,server.type=inet,server.host=127.0.0.1,server.port=10923';
   const both = 'driver=quorum,node-name=q,children.0=l,children.1=r,vote-threshold=2';
-  return { blockdevs: [local, far, both].flatMap((text) => ['--blockdev', text]), pids: [peer] };
-}
-const fileDisk = () => ({
-  blockdevs: ['--blockdev', `driver=file,node-name=q,filename=${sparse('fuse.img')}`],
-  pids: [],
-});
-function quorum(isDirect = false) {
-  const socket = path.join(folder, 'quorum.sock');
-  const { blockdevs, pids } = quorumDisks(isDirect);
+  const blockdevs = [local, far, both].flatMap((text) => ['--blockdev', text]);
   const server = ['--nbd-server', `addr.type=unix,addr.path=${socket}`];
   const exported = ['--export', 'nbd,id=e,node-name=q,name=,writable=on'];
   const pid = background('qemu-storage-daemon', ...blockdevs, ...server, ...exported);
   awaitFile(socket);
-  return { target: nbd(socket), pids: [pid, ...pids] };
+  return { target: nbd(socket), pids: [pid, peer] };
 }
 /** Two replicas on one host, and fio as the client that writes to both. */
 function gluster() {
@@ -154,17 +146,27 @@ function ceiling() {
   awaitFile(socket);
   return { target: nbd(socket), pids: [pid, peer] };
 }
-function qemuFuse({ blockdevs, pids } = fileDisk()) {
+function qemuFuse() {
   const point = path.join(folder, 'fuse');
   fs.writeFileSync(point, '');
-  const exported = `fuse,id=e,node-name=q,mountpoint=${point},writable=on`;
-  const pid = background('qemu-storage-daemon', ...blockdevs, '--export', exported);
+  const file = `driver=file,node-name=f,filename=${sparse('fuse.img')}`;
+  const exported = `fuse,id=e,node-name=f,mountpoint=${point},writable=on`;
+  const pid = background('qemu-storage-daemon', '--blockdev', file, '--export', exported);
+  return loopOver(point, [pid]);
+}
+function nbdFuse({ target, pids }) {
+  const point = fs.mkdtempSync(path.join(folder, 'fuse-'));
+  const pid = background('nbdfuse', point, target[1].slice('--uri='.length));
+  awaitFile(`${point}/nbd`);
+  return loopOver(`${point}/nbd`, [pid, ...pids]);
+}
+function loopOver(point, pids) {
   for (let i = 0; i < 200 && fs.statSync(point).size === 0; i++) pause(25);
   const loop = execFileSync('losetup', ['-f', '--show', '--direct-io=on', point]).toString().trim();
   undo.push(() => execFileSync('losetup', ['-d', loop]));
-  return { target: block(loop), pids: [pid, ...pids] };
+  return { target: block(loop), pids };
 }
-/** Nothing is replicated, and no process serves. */
+/** Nothing is replicated, and no process serves. A file system made on QEMU 7.2's FUSE export cannot be mounted. */
 function plainLoop() {
   const loop = execFileSync('losetup', ['-f', '--show', sparse('plain.img')])
     .toString()
@@ -367,17 +369,17 @@ const groups = [
   {
     key: 'P',
     realGibibytes: 8,
-    needs: ['pg_config', 'qemu-storage-daemon', 'runuser', 'mkfs.ext4', 'losetup'],
+    needs: ['pg_config', 'qemu-storage-daemon', 'nbdfuse', 'runuser', 'mkfs.ext4', 'losetup'],
     servers: {
       ours: ours(2, onBlockDevice),
       theirs: others(plainLoop, 2, onBlockDevice),
       single: ours(1, onBlockDevice),
-      quorum: () => qemuFuse(quorumDisks(true)),
+      quorum: () => nbdFuse(quorum(true)),
     },
     rows: [
       ['P1: real disk, pgbench with 8 clients', transactions],
       ['P2: as P1, with one host', transactions, 'single'],
-      ["P3: as P1, against QEMU's quorum under a loop device", transactions, 'ours', 'quorum'],
+      ["P3: as P1, against QEMU's quorum under nbdfuse and a loop device", transactions, 'ours', 'quorum'],
     ],
   },
   {
@@ -463,12 +465,7 @@ const deviceOf = ({ target }) =>
 function fileSystemOf(server) {
   if (server.mounted === undefined) {
     const point = fs.mkdtempSync(path.join(folder, 'mnt-'));
-    // Zeroes are written out: otherwise a file system on QEMU 7.2's FUSE export cannot be mounted.
-    execFileSync(
-      'mkfs.ext4',
-      ['-q', '-F', '-E', 'nodiscard,lazy_itable_init=0,lazy_journal_init=0', deviceOf(server)],
-      { env: { ...env, UNIX_IO_NOZEROOUT: '1' } },
-    );
+    execFileSync('mkfs.ext4', ['-q', '-F', '-E', 'lazy_itable_init=0,lazy_journal_init=0', deviceOf(server)]);
     execFileSync('mount', [deviceOf(server), point]);
     // The processes of a database that was stopped at once may outlast it.
     undo.push(() =>
