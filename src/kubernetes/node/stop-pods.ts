@@ -4,10 +4,10 @@
  */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { runNow } from '../../control/program/run-to-end';
 import { blockDeviceAt } from '../../system/device-files';
 import { readMounts } from '../../system/mount-table';
 import { say } from '../node-facts';
+import { isShuttingDown } from './systemd-service';
 
 /** Milliseconds: Kubernetes's usual grace period, and between two looks. */
 const [GRACE, LOOK] = [30_000, 200];
@@ -48,7 +48,7 @@ function signalUsers(signal: NodeJS.Signals): void {
 
 /** Does nothing unless the machine is being shut down. */
 export async function stopPods(): Promise<void> {
-  if (runNow(['systemctl', 'is-system-running']).stdout.trim() !== 'stopping') return;
+  if (!isShuttingDown()) return;
   signalUsers('SIGTERM');
   const deadline = performance.now() + GRACE;
   while (usersInPods().length > 0 && performance.now() < deadline) await pause(LOOK);

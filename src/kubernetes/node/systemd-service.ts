@@ -1,6 +1,7 @@
 /** The daemon as drbdd.service: the packaged unit, with the node's paths and the chart's settings. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { runNow } from '../../control/program/run-to-end';
 import { OWN_ROOT, UNIT_TEMPLATE } from '../release';
 import { run, type Service } from './service';
 import { LOAD_STORAGE_MODULES } from './storage-modules';
@@ -15,6 +16,8 @@ const unitOnNode = (): string | undefined =>
   fs.existsSync(UNIT) ? fs.readFileSync(UNIT, 'utf8') : undefined;
 
 export const hasSystemd = (): boolean => fs.existsSync('/run/systemd/system');
+export const isShuttingDown = (): boolean =>
+  runNow(['systemctl', 'is-system-running']).stdout.trim() === 'stopping';
 export const isPackageInstalled = (): boolean =>
   fs.existsSync(`/usr/lib/systemd/system/${NAME}`) || unitOnNode()?.startsWith(MARK) === false;
 
@@ -45,6 +48,8 @@ export function unitText(
 
 export const systemdService: Service = {
   define(release, environment) {
+    // The installer's pod outlives the daemon then, and finds it missing.
+    if (isShuttingDown()) throw new Error('The node is shutting down.');
     const text = unitText(fs.readFileSync(path.join(OWN_ROOT, UNIT_TEMPLATE), 'utf8'), release, environment);
     if (text !== unitOnNode()) {
       fs.writeFileSync(`${UNIT}.new`, text, { mode: 0o644, flush: true });
