@@ -14,7 +14,8 @@ spec:
       containers:
         - name: clock
           image: busybox:1
-          command: [sh, -ec, 'while :; do date >>/data/times; sync /data/times; sleep 1; done']
+          command:
+            [sh, -ec, 'trap exit TERM; while :; do date >>/data/times; sync /data/times; sleep 1; done']
           volumeMounts:
             - { name: data, mountPath: /data }
   volumeClaimTemplates:

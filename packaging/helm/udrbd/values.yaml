@@ -24,6 +24,7 @@ capabilities:
   - SYS_MODULE
   # Only for nodes without systemd, whose daemon has the rights of the pod that started it.
   - MKNOD
+  - CHOWN
   - NET_ADMIN
   - DAC_OVERRIDE
   - IPC_LOCK
@@ -45,11 +46,24 @@ piraeus:
   hostNetwork: true
   # For the satellites on the nodes above, as in LinstorSatelliteConfiguration.
   storagePools: []
-  # Peers miss a Primary while its daemon reloads or restarts. The HA controller's own 5 s take that for a lost node.
-  haArguments: [--v=1, --fail-over-timeout=20s, --reconcile-interval=5s]
+  haArguments:
+    - --v=1
+    # Peers miss a Primary while its daemon reloads or restarts. The HA controller's own 5 s take that for a lost node.
+    - --fail-over-timeout=18s
+    - --drbd-status-interval=2s
+    - --reconcile-interval=1s
+    # With a grace period, an evicted pod stays until Kubernetes has given its node up. It cannot write anyway.
+    - --grace-period-seconds=0
   cluster:
     # With false, an existing LinstorCluster needs the patch that `helm get notes` shows.
     create: true
+    # Defaults for all volumes, also existing ones: a storage class cannot be changed. `spec.properties` go first.
+    properties:
+      # A peer is pinged after 1 s of silence, and lost 2 s later.
+      DrbdOptions/Net/ping-int: 1
+      DrbdOptions/Net/ping-timeout: 20
+      # Otherwise each connect, as after a reload, waits for ping-timeout.
+      DrbdOptions/Net/socket-check-timeout: 1
     # More of the LinstorCluster's spec.
     spec: {}
   storageClass:

@@ -41,6 +41,8 @@ highAvailabilityController:
         - name: ha-controller
           command: [/udrbd/bin/with-node-daemon, /agent]
           args: {{ toJson .Values.piraeus.haArguments }}
+          # It evicts by the last status that it got, however old. Without a request, busy pods starve its drbdsetup.
+          resources: {requests: {cpu: 100m}}
           volumeMounts:
             {{- include "udrbd.toolsMounts" . | nindent 12 }}
       volumes:

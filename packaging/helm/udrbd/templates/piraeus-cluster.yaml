@@ -13,6 +13,11 @@ spec:
   {{- $definition := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "linstorclusters.piraeus.io" }}
   {{- if contains "\"nfsServer\":" (toJson $definition.spec) }}{{ $_ := set $own "nfsServer" (dict "enabled" false) }}{{ end }}
   {{- $spec := mergeOverwrite $own .Values.piraeus.cluster.spec }}
+  {{- $defaults := .Values.piraeus.cluster.properties | default dict }}
+  {{- range $spec.properties }}{{ $defaults = omit $defaults .name }}{{ end }}
+  {{- range $name, $value := $defaults }}
+  {{- $_ := set $spec "properties" (append ($spec.properties | default list) (dict "name" $name "value" (toJson $value | trimAll "\""))) }}
+  {{- end }}
   {{- $patches := append ($spec.patches | default list) (include "udrbd.noModuleLoader" . | fromYaml) }}
   {{- set $spec "patches" $patches | toYaml | nindent 2 }}
 {{- end }}
