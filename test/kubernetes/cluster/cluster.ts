@@ -47,9 +47,9 @@ export const apply = (...items: unknown[]): Promise<string> =>
 export const inPod = (pod: string, script: string): Promise<string> =>
   on('cp', `kubectl exec -i ${pod} -- sh -e`, script);
 
-/** Tries until `attempt` does not throw. Each try starts programs, so they are far apart. */
-export async function eventually<T>(attempt: () => Promise<T> | T, seconds = 240): Promise<T> {
-  for (const deadline = Date.now() + seconds * 1000; ; await pause(700)) {
+/** Tries until `attempt` does not throw. Most tries start programs, so they are many milliseconds `apart`. */
+export async function eventually<T>(attempt: () => Promise<T> | T, seconds = 240, apart = 700): Promise<T> {
+  for (const deadline = Date.now() + seconds * 1000; ; await pause(apart)) {
     try {
       return await attempt();
     } catch (error) {

@@ -4,6 +4,7 @@ import {
   apply,
   capabilities,
   eventually,
+  FOLDER,
   inPod,
   kube,
   kubectl,
@@ -16,7 +17,8 @@ import {
   startCluster,
   tools,
 } from './cluster';
-import { KIT, nameController, PIRAEUS, piraeusRuns, piraeusValues, startOperator } from './piraeus';
+import { describeTimes, failOver, type Times } from './fail-over';
+import { KIT, nameController, PIRAEUS, piraeusRuns, piraeusValues, rollBack, startOperator } from './piraeus';
 import {
   claim,
   expectAllFlushedRecords,
@@ -50,10 +52,40 @@ async function timed(what: string, action: () => Promise<unknown>): Promise<void
   tell(`${what} took ${((Date.now() - began) / 1000).toFixed(1)} s`);
 }
 
+/** The writer's node, and the one that it moves to while n3 is cordoned. */
+async function writersNodes(): Promise<[string, string]> {
+  const node = await kubectl('get pod writer-0 -o jsonpath={.spec.nodeName}');
+  return [node, node === 'n1' ? 'n2' : 'n1'];
+}
+
+async function clockRunsOn(node: string): Promise<void> {
+  await eventually(async () =>
+    expect(await kubectl('get pod clock-0 -o jsonpath={.spec.nodeName}')).toBe(node),
+  );
+  await ready('clock-0');
+}
+
+/** It has all volumes again, and can take pods. */
+async function isBack(node: string): Promise<void> {
+  const name = await resourceOf('files');
+  // Its disk may be UpToDate before it has met the others.
+  await eventually(async () =>
+    expect(await tools(node, `drbdsetup status ${name}`)).toContain('role:Primary'),
+  );
+  await connected();
+  await piraeusRuns();
+  await eventually(async () => expect(await kubectl(`get node ${node} -o jsonpath={.spec.taints}`)).toBe(''));
+}
+
+async function withoutN3(action: () => Promise<void>): Promise<void> {
+  await kubectl('cordon n3');
+  await action().finally(() => kubectl('uncordon n3'));
+}
+
 beforeAll(async () => {
   if (KIT === undefined)
     throw new Error('Set UDRBD_PIRAEUS to the folder with LINSTOR: see docs/internals/tests.md.');
-  await startCluster('--node-monitor-grace-period=30s --attach-detach-reconcile-sync-period=5s');
+  await startCluster('--attach-detach-reconcile-sync-period=5s');
 });
 beforeEach(() => tell(expect.getState().currentTestName ?? ''));
 afterAll(() => (process.env.KUBE_KEEP ? undefined : kube('down')));
@@ -91,6 +123,7 @@ test('a claim is bound, and a pod writes to it', async () => {
     await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/files --timeout=300s');
   }).finally(() => kubectl('uncordon n2 n3'));
   await writerGoesOn();
+  expect(await tools('n1', 'drbdsetup show')).toMatch(/ping-int\s+1;/);
 });
 
 test("the manual's example runs", async () => {
@@ -136,6 +169,70 @@ test('a read-only volume is read, and leaves its node Secondary', async () => {
   await kubectl('delete pod reader');
 });
 
+describe('a volume that is mounted in a pod', () => {
+  const apiGroup = 'snapshot.storage.k8s.io';
+  const apiVersion = `${apiGroup}/v1`;
+  const write = (name: string): Promise<string> => inPod('origin', `echo ${name} >/origin/${name}.txt`);
+  async function filesIn(name: string, node: string): Promise<string[]> {
+    await apply(pod(name, idleSpec(node, 'Filesystem', [name])));
+    await ready(name);
+    const text = await inPod(name, `cat /${name}/*.txt`);
+    await kubectl(`delete pod ${name}`);
+    return text.split('\n');
+  }
+
+  test('is restored from a snapshot with the files that were closed, and not synced', async () => {
+    await apply(
+      {
+        apiVersion,
+        kind: 'VolumeSnapshotClass',
+        metadata: { name: 'udrbd' },
+        driver: 'linstor.csi.linbit.com',
+        deletionPolicy: 'Delete',
+      },
+      claim('origin', CLASS),
+      pod('origin', idleSpec('n2', 'Filesystem', ['origin'])),
+    );
+    await ready('origin');
+    await connected();
+    await write('first');
+    const spec = { volumeSnapshotClassName: 'udrbd', source: { persistentVolumeClaimName: 'origin' } };
+    await timed('a snapshot', async () => {
+      await apply({ apiVersion, kind: 'VolumeSnapshot', metadata: { name: 'first' }, spec });
+      await kubectl('wait --for=jsonpath={.status.readyToUse}=true volumesnapshot/first --timeout=240s');
+    });
+    await write('second');
+    await apply(
+      claim('restored', { ...CLASS, dataSource: { apiGroup, kind: 'VolumeSnapshot', name: 'first' } }),
+    );
+    expect(await filesIn('restored', 'n1')).toEqual(['first']);
+  });
+
+  test('is cloned with such files', async () => {
+    await write('third');
+    await apply(claim('clone', { ...CLASS, dataSource: { kind: 'PersistentVolumeClaim', name: 'origin' } }));
+    expect(await filesIn('clone', 'n3')).toEqual(['first', 'second', 'third']);
+  });
+
+  test('is rolled back on every node, once its pod is gone', async () => {
+    await kubectl('delete pod origin');
+    await rollBack(await resourceOf('origin'));
+    for (const node of NODES) expect(await filesIn('origin', node)).toEqual(['first']);
+  });
+
+  test('is deleted, with its snapshot and its copies', async () => {
+    const names = await Promise.all(['origin', 'restored', 'clone'].map(resourceOf));
+    await kubectl('delete volumesnapshot/first pvc/restored pvc/clone pvc/origin');
+    await kubectl(`wait --for=delete pv ${names.join(' ')} --timeout=240s`);
+    for (const node of NODES)
+      await eventually(async () =>
+        expect(await on(node, 'ls /var/lib/storage/pool /var/lib/linstor.d')).not.toMatch(
+          new RegExp(names.join('|')),
+        ),
+      );
+  });
+});
+
 test('five rollouts, which also restart the satellites, and five kills go unnoticed', async () => {
   for (const release of [2, 1, 2, 1, 2]) {
     await rollOut(release);
@@ -152,35 +249,66 @@ test('five rollouts, which also restart the satellites, and five kills go unnoti
   expect(writerStarts()).toEqual(['n1']);
 });
 
-test('the HA controller moves the pod after a power cut, with every flushed record', async () => {
-  await connected();
-  const times = await inPod('clock-0', 'cat /data/times; sync /data/times');
-  await timed('failing over', async () => {
-    await kube('cut', 'n1');
-    await eventually(() => expect(writerStarts()).toHaveLength(2));
-  });
-  expectAllFlushedRecords('n1');
-  await writerGoesOn();
-  await eventually(async () =>
-    expect(await kubectl('get pod clock-0 -o jsonpath={.spec.nodeName}')).toMatch(/n[23]/),
-  );
-  await ready('clock-0');
-  expect(await kubectl('exec clock-0 -- cat /data/times')).toContain(times);
-  await kube('boot', 'n1');
-  const name = await resourceOf('files');
-  // Its disk may be UpToDate before it has met the others.
-  await eventually(async () => {
-    const status = await tools('n1', `drbdsetup status ${name}`);
-    expect(status).toMatch(/ disk:UpToDate[^]*role:Primary/);
-    expect(status).not.toMatch(/connection:|replication:/);
-  }, 600);
-  const sizes = (await on('n1', 'cat /run/udrbd/drbdd.log')).matchAll(
-    new RegExp(`${name}.*will sync (\\d+) KB`, 'g'),
-  );
-  const kib = [...sizes].map(([, size]) => Number(size));
-  expect(kib.length).toBeGreaterThan(0);
-  expect(Math.max(...kib)).toBeLessThan(128 * 1024);
-});
+test('a node with systemd reboots without a drain: no I/O fails, and its volumes are unmounted', () =>
+  withoutN3(async () => {
+    await connected();
+    const init = fs.readFileSync(`${FOLDER}/run/n1/init`, 'utf8').trim();
+    const logFile = await fs.promises.open(`/proc/${init}/root/run/udrbd/drbdd.log`);
+    await logFile.readFile();
+    await inPod('clock-0', 'echo kept >/data/unsynced');
+    const began = Date.now();
+    await timed('shutting down', () => kube('halt', 'n1'));
+    const took = Date.now() - began;
+    const log = await logFile.readFile('utf8').finally(() => logFile.close());
+    expect(log).toMatch(new RegExp(`${await resourceOf('files')}.*Primary -> Secondary`));
+    expect(log).toContain('drbdd ended');
+    // The shortest of the waits for a process that does not end.
+    expect(took).toBeLessThan(30_000);
+    await writerGoesOn();
+    await clockRunsOn('n2');
+    expect(await inPod('clock-0', 'cat /data/unsynced')).toBe('kept');
+    expectAllFlushedRecords('n1');
+    await kube('boot', 'n1');
+    await isBack('n1');
+  }));
+
+test('the HA controller moves the pod after each of five power cuts, with every flushed record', () =>
+  withoutN3(async () => {
+    const name = await resourceOf('files');
+    const times = await inPod('clock-0', 'cat /data/times; sync /data/times');
+    const [runs, resyncedKib]: [Times[], number[]] = [[], []];
+    while (runs.length < 5) {
+      const [from, to] = await writersNodes();
+      await writerGoesOn();
+      const run = await failOver('cut', name, from, to);
+      runs.push(run);
+      tell(`power cut of ${from}: ${describeTimes(run)}`);
+      expectAllFlushedRecords(from);
+      await clockRunsOn(to);
+      expect(await kubectl('exec clock-0 -- cat /data/times')).toContain(times);
+      await kube('boot', from);
+      await isBack(from);
+      const log = await on(from, 'cat /run/udrbd/drbdd.log');
+      for (const [, size] of log.matchAll(new RegExp(`${name}.*will sync (\\d+) KB`, 'g')))
+        resyncedKib.push(Number(size));
+    }
+    tell(`median of the power cuts: ${describeTimes(...runs)}`);
+    expect(resyncedKib.length).toBeGreaterThan(0);
+    expect(Math.max(...resyncedKib)).toBeLessThan(128 * 1024);
+  }));
+
+test('it also moves the pod after a cut link, and the old pod ends when the link is back', () =>
+  withoutN3(async () => {
+    const [from, to] = await writersNodes();
+    const name = await resourceOf('files');
+    await writerGoesOn();
+    tell(`cut link of ${from}: ${describeTimes(await failOver('unplug', name, from, to))}`);
+    await kube('plug', from);
+    await eventually(async () => expect(await on(from, 'cat /proc/mounts')).not.toContain(name));
+    await isBack(from);
+    expectAllFlushedRecords(from);
+    await writerGoesOn();
+  }));
 
 // After the fail-over: where its file system cannot grow, the kubelet mounts the volume no more.
 test('a volume grows while it is written to', async () => {
@@ -213,13 +341,21 @@ test('a mounted XFS grows, and its pod uses the new space', async () => {
   await kubectl('delete pod/grower pvc/xfs');
 });
 
-test('csi-sanity passes, without its cases for snapshots and clones', async () => {
+test('csi-sanity passes on the storage class, with snapshots and clones', async () => {
   fs.copyFileSync(`${KIT}/bin/csi-sanity`, `${SHARED}/csi-sanity`);
-  const skipped = `[Ss]napshot|[Ss]ource volume${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
+  // With the driver's default, one replica, detaching deletes a diskless resource. That can come before the demotion that
+  // follows an unmount, and unlike Kubernetes, csi-sanity does not try again.
+  const own = JSON.parse(await kubectl('get storageclass udrbd -o jsonpath={.parameters}')) as object;
+  fs.writeFileSync(
+    `${SHARED}/parameters.json`,
+    JSON.stringify({ ...own, 'csi.storage.k8s.io/fstype': undefined }),
+  );
+  tell('left out: listing snapshots in pages, which linstor-csi 1.8 cannot do');
+  const skipped = `ListSnapshots.*next token${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
   if (!MOUNTED_EXT4_GROWS) tell('SKIPPED: growing a mounted ext4 needs CAP_SYS_RESOURCE');
   const output = await on(
     'n3',
-    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '${skipped}' \\
+    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '${skipped}' --csi.testvolumeparameters /shared/parameters.json \\
       --csi.endpoint plugins/linstor.csi.linbit.com/csi.sock --csi.controllerendpoint pods/*/volumes/*/socket-dir/csi.sock \\
       --csi.mountdir $PWD/sanity-mount --csi.stagingdir $PWD/sanity-stage --csi.testvolumesize ${64 << 20} --csi.testvolumeexpandsize ${128 << 20}`,
   );
@@ -242,6 +378,33 @@ test('one node mounts 50 claims', async () => {
       'for each in /many-*; do echo 1 >$each/file; sync $each/file; done; cat /many-*/file | wc -l',
     ),
   ).toBe('50');
+});
+
+test("with them and full processors, neither a reload nor a kill of that node's daemon causes a fail-over", async () => {
+  const identities = (): Promise<string> =>
+    kubectl('get pods,volumeattachments -o jsonpath={.items[*].metadata.uid}');
+  const before = await identities();
+  const busy = await on(
+    'n2',
+    `for each in $(seq $(nproc)); do sh -c 'while :; do :; done' &>/dev/null & echo $!; done | xargs`,
+  );
+  try {
+    for (const [what, command] of [
+      ['a reload', 'drbdd --reload'],
+      ['a kill', 'kill -9 $(cat /run/udrbd/drbdd.pid)'],
+    ] as const) {
+      await connected();
+      await timed(`${what} and a write to each volume`, async () => {
+        await tools('n2', command);
+        await inPod('many', 'for each in /many-*; do echo 2 >$each/file; sync $each/file; done');
+      });
+    }
+    await connected();
+  } finally {
+    await on('n2', `kill ${busy}`);
+  }
+  await writerGoesOn();
+  expect(await identities()).toBe(before);
 });
 
 test('the chart is uninstalled once the claims are gone, and leaves nothing', async () => {

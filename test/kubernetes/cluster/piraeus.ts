@@ -15,6 +15,7 @@ const IMAGES: Readonly<Record<string, { programs: string; base?: string; nodes?:
   'csi-attacher': { programs: 'csi-attacher', nodes: 'n3' },
   'csi-provisioner': { programs: 'csi-provisioner', nodes: 'n3' },
   'csi-resizer': { programs: 'csi-resizer', nodes: 'n3' },
+  'csi-snapshotter': { programs: 'csi-snapshotter', nodes: 'n3' },
 };
 
 async function load(name: string, entry: string[], script: string, base?: string, nodes = ''): Promise<void> {
@@ -42,8 +43,16 @@ async function loadImages(): Promise<void> {
   ]);
 }
 
+/** A part of the control plane that most distributions bring. */
+async function startSnapshotController(): Promise<void> {
+  fs.cpSync(`${KIT}/snapshot-crds`, `${SHARED}/snapshot-crds`, { recursive: true });
+  fs.copyFileSync(`${KIT}/bin/snapshot-controller`, `${SHARED}/snapshot-controller`);
+  await kubectl('apply --server-side -f /shared/snapshot-crds');
+  await on('cp', 'setsid -f /shared/snapshot-controller --kubeconfig $KUBECONFIG &>/var/log/snapshots.log');
+}
+
 export async function startOperator(): Promise<void> {
-  await loadImages();
+  await Promise.all([loadImages(), startSnapshotController()]);
   const images = {
     ...Object.fromEntries([...Object.keys(IMAGES), 'ha-controller'].map((name) => [name, name])),
   };
@@ -71,10 +80,11 @@ export async function startOperator(): Promise<void> {
   await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
 }
 
-/** The chart's values for this cluster, which has no snapshotter and no health monitor. */
+const CHART_VALUES = fs.readFileSync(`${__dirname}/../../../packaging/helm/udrbd/values.yaml`, 'utf8');
+/** The chart's values for this cluster, which has no health monitor. */
 export const piraeusValues = {
   // The writer reports through a hostPath, with which no pod would be moved.
-  haArguments: ['--v=1', '--fail-over-timeout=20s', '--reconcile-interval=5s', '--fail-over-unsafe-pods'],
+  haArguments: [...(CHART_VALUES.match(/(?<=^ {4}- )--.+$/gm) ?? []), '--fail-over-unsafe-pods'],
   storagePools: [{ name: 'pool', fileThinPool: { directory: '/var/lib/storage/pool' } }],
   cluster: {
     spec: {
@@ -83,7 +93,11 @@ export const piraeusValues = {
         podTemplate: {
           spec: {
             ...ON_N3,
-            containers: ['csi-snapshotter', 'csi-health-monitor'].map((name) => ({ name, $patch: 'delete' })),
+            containers: [
+              { name: 'csi-health-monitor', $patch: 'delete' },
+              // Pods move to a node that has just returned, which the driver would treat as offline for a minute.
+              { name: 'linstor-csi', command: ['/linstor-csi', '--node-cache-timeout=10s'] },
+            ],
           },
         },
       },
@@ -110,5 +124,17 @@ export async function piraeusRuns(): Promise<void> {
   await eventually(() => kubectl(`${PIRAEUS} wait --for=condition=Ready pod --all --timeout=60s`), 600);
 }
 
-const askLinstor = (page: string): Promise<string> =>
-  on('n3', `busybox wget -T 20 -qO- http://$(cut -d ' ' -f 1 /shared/names/linstor):3370/v1/${page}`);
+/** Kubernetes has no rollback, so LINSTOR is asked. */
+export async function rollBack(resource: string): Promise<void> {
+  const definition = `resource-definitions/${resource}`;
+  const snapshots = JSON.parse(await askLinstor(`${definition}/snapshots`)) as { name: string }[];
+  expect(snapshots).toHaveLength(1);
+  const post = '--header Content-Type:application/json --post-data {}';
+  await askLinstor(`${definition}/snapshot-rollback/${snapshots[0]?.name}`, post);
+}
+
+const askLinstor = (page: string, options = ''): Promise<string> =>
+  on(
+    'n3',
+    `busybox wget -T 120 ${options} -qO- http://$(cut -d ' ' -f 1 /shared/names/linstor):3370/v1/${page}`,
+  );

@@ -3,7 +3,8 @@ import fs from 'node:fs';
 import { eventually, SHARED } from './cluster';
 
 /** It tells of a record only after its flush has completed. */
-const WRITER = `n=$(tail -n1 /data/log 2>/dev/null); n=\${n:-0}
+const WRITER = `trap exit TERM
+n=$(tail -n1 /data/log 2>/dev/null); n=\${n:-0}
 echo "$NODE start $n $(cat /data/log | wc -l)" >>/shared/records
 while :; do
   n=$((n+1))
@@ -74,6 +75,7 @@ function records(how: string): { node: string; numbers: number[] }[] {
     .map(([node = '', , ...numbers]) => ({ node, numbers: numbers.map(Number) }));
 }
 export const writerStarts = (): string[] => records('start').map(({ node }) => node);
+export const hasFlushedOn = (node: string): boolean => records('flushed').some((one) => one.node === node);
 
 export async function writerGoesOn(): Promise<void> {
   const before = records('flushed').length;
