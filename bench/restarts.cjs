@@ -2,8 +2,8 @@
 /*
  * How long I/O pauses when a daemon is reloaded or killed (root, Linux 6.9, fio):
  *   node bench/restarts.cjs [--rounds 3] [--gib 100] [--resources 100] [--only large,manager,many] [--logs FOLDER]
- * Three hosts with the text of `udrbd init`, on sparse files in TMPDIR. fio writes all over a file on ext4 that is larger than the
- * activity log, and the pause is the longest write and fsync beside it. With many resources all are Primary on one host, and the
+ * Three hosts with the text of `udrbd init`, on sparse files in TMPDIR. fio writes all over a file of 5 GiB
+ * on ext4, and the pause is the longest write and fsync beside it. With many resources all are Primary on one host, and the
  * first and the last one are mounted. Then the supervisor's memory, and its processor time while nothing happens.
  */
 const fs = require('node:fs');
@@ -72,10 +72,12 @@ class Cluster {
       '--mount',
       '/srv',
       ...options,
+      `--size=${bytes / 1024 ** 2}M`,
       '--output',
       this.file('r0.res'),
     ]);
     const first = fs.readFileSync(this.file('r0.res'), 'utf8');
+    this.logKibibytes = /udrbd: activity-log (\d+)K/.exec(first)?.[1] ?? 32;
     this.names = Array.from({ length: count }, (_, index) => `r${index}`);
     const textOf = (name, index) =>
       first
@@ -97,7 +99,14 @@ class Cluster {
     }
   }
   async start() {
-    await this.onAll('drbdadm', 'create-md', '--force', '--max-peers=7', 'all');
+    await this.onAll(
+      'drbdadm',
+      'create-md',
+      '--force',
+      '--max-peers=7',
+      `--al-stripe-size-kB=${this.logKibibytes}`,
+      'all',
+    );
     await this.onAll('drbdadm', 'up', 'all');
     await this.untilAll('connection:Connected');
     await this.on('alpha', 'drbdadm', 'new-current-uuid', '--clear-bitmap', 'all');
