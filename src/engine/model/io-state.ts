@@ -150,6 +150,8 @@ export class DeviceIo {
   /** The disk that took the last completed write, and its `flushMark` then (writes/own-cache.ts). */
   cachedOn: WatchedDisk | undefined;
   cachedMark = 0;
+  /** The UUID under which this Primary resumed after a crash, while a disk with that UUID was absent; 0 = none. */
+  inheritedUuid = 0n;
   /** Completed writes are on no reachable disk, so the next flush fails. `unless-found`: a disk that returns may have them. */
   flushFails: 'unless-found' | 'once' | undefined;
   /** Before a restart, some opener had yet to see a failed flush. It is not known which, so the next flush of any opener fails. */

@@ -2,8 +2,8 @@
 import { fromHex64 } from '../../control/contract/snapshot';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { allOfSome } from '../all-of-some';
-import { noteDroppedWrite, noteOwedFlushError } from '../data/writes/own-cache';
-import { servesData } from '../facts/node-data';
+import { noteDroppedWrite, noteInheritedWrites, noteOwedFlushError } from '../data/writes/own-cache';
+import { hasOwnData, needsNewCurrentUuid, servesData } from '../facts/node-data';
 import { hasKeptOurVote } from '../facts/tiebreaker-vote';
 import { sameUuid } from '../model/lineage';
 import {
@@ -22,6 +22,7 @@ import { countAsVoter, noteLeftDisks } from '../state/members';
 import { raiseDisk } from '../state/raise-disk';
 import { afterDeferred, changeState, refreshDerivedState } from '../state/transaction';
 import { keepVotes } from '../twopc/keep-votes';
+import { askForNewUuid } from '../uuid/create-needed-uuid';
 import { noteMayLackWrites } from '../uuid/last-writes';
 import { isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
 
@@ -71,6 +72,16 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
     const volume = volumeOf(record, device.minor);
     if (volume?.flushFails) noteDroppedWrite(device);
     if (volume?.flushErrorOwed) noteOwedFlushError(device);
+  }
+}
+
+/** The crashed daemon's unflushed writes cannot be resent, so an absent disk must not return as current. Our own disk would resync it. */
+export function recallUnflushedWrites({ devices }: Resource): void {
+  for (const device of devices) {
+    const areAllHere = device.peerDevices.filter(wantsBitmap).every(servesData);
+    if (areAllHere || !needsNewCurrentUuid(device)) continue;
+    noteInheritedWrites(device);
+    if (!hasOwnData(device)) askForNewUuid(device);
   }
 }
 

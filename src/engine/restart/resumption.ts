@@ -15,6 +15,7 @@ import {
   recallPrimaryPeers,
   recallRole,
   recallSharedUuids,
+  recallUnflushedWrites,
   recallUpToDate,
   recallVotes,
   regainTiebreaker,
@@ -206,7 +207,7 @@ export class Resumption {
     else if (isSafe && canServe(resource)) {
       // A peer that was absent before the restart may have come up meanwhile, so it gets a moment to connect.
       const unheard = this.data.missingPeers(resource, ConnectionState.Unconnected);
-      if (unheard.length === 0 || now >= stage.peersUntil) this.promote(stage);
+      if (unheard.length === 0 || now >= stage.peersUntil) this.promote(stage, resource);
     }
   }
   /** Asks for the tiebreaker's vote, hurries the handshakes, and extends the deadline while peers or quorum are worth waiting for. */
@@ -232,11 +233,12 @@ export class Resumption {
       }),
     );
   }
-  private promote(stage: Waiting): void {
+  private promote(stage: Waiting, resource: Resource): void {
     const { host, name } = this;
     this.stage = { ...stage, kind: 'promoting' };
     runSteps(host, [requestStep(host, { command: 'primary', resource: name, force: false })], ([refusal]) => {
       if (refusal === undefined) this.hasPromoted = true;
+      if (refusal === undefined && this.after === 'crash') recallUnflushedWrites(resource);
       this.stage = stage;
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });

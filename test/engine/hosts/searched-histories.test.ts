@@ -702,3 +702,14 @@ test.each(['kill', 'power-off'])(
     ).toBeUndefined();
   },
 );
+
+test.each(['power-off', 'kill', 'pull'])(
+  'a diskless Primary that resumes after a crash beside one disk does not trust the other, which lost its cache (%s)',
+  (fault) => {
+    const load =
+      'load writers=2 later=6 think=10 overlaps=1 blocks=4; slow-disk a 5.8,; slow-disk b 5,; wait, 45 ms';
+    const steps = `crash c, until packet 3; power-off a, until c: role( Secondary -> Primary; ${fault} b`;
+    const history = parseHistory([...(layouts.get('two-disks-client') ?? []), load, steps].join('; '));
+    expect(playHistory(history)).toBeUndefined();
+  },
+);

@@ -5,11 +5,12 @@
 import { DiskState } from '../../../control/contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isDetached, isSetTo } from '../../facts/data-trust';
-import { getsEstablished, peerSays } from '../../facts/derived';
-import { becomes } from '../../facts/transitions';
+import { getsEstablished, hasAccessibleData, peerSays } from '../../facts/derived';
+import { becomes, ceases } from '../../facts/transitions';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
 import { isElsewhere } from '../../facts/unflushed-writes';
+import { equivalentUuids } from '../../facts/unused-uuid';
 import { type OpenedBy } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Device, type PeerDevice } from '../../model/objects';
@@ -55,10 +56,27 @@ export function noteLostCopies(connection: Connection): void {
   for (const { device, stage, localOk, keeps } of io.sentWrites.all()) {
     if (stage !== 'completed' || !localOk || keeps || device.io.flushFails !== undefined) continue;
     if (!resource.isPrimary || writableBacking(device) || isElsewhere(device, connection)) continue;
-    device.io.flushFails = 'unless-found';
-    logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
-    resource.host.settings.onRecordChanged?.(resource.name);
+    failNextFlush(device, 'unless-found');
   }
+}
+
+function failNextFlush(device: Device, how: 'once' | 'unless-found'): void {
+  device.io.flushFails = how;
+  logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
+  device.resource.host.settings.onRecordChanged?.(device.resource.name);
+}
+
+/** The daemon has crashed with its retained writes, and an absent disk may have lost them with its cache. */
+export function noteInheritedWrites({ io, exposedUuid }: Device): void {
+  io.inheritedUuid = exposedUuid;
+}
+/** Before a newer UUID has excluded that disk, it returns as UpToDate, or the last disk with the writes leaves. */
+function losesInherited(node: DeviceChange): boolean {
+  const { device, peers } = node;
+  const isInherited = (uuid: bigint): boolean => isSetTo(device.io.inheritedUuid, uuid);
+  if (ceases((side) => hasAccessibleData(node, side))) return equivalentUuids(device).some(isInherited);
+  if (node.new.disk === DiskState.UpToDate || !isInherited(device.exposedUuid)) return false;
+  return peers.some((peer) => becomesUpToDate(peer) && peerMayLackWrites(peer.peerDevice));
 }
 
 /** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
@@ -69,8 +87,10 @@ export function followOwnCache(node: DeviceChange): void {
     io.flushFails = undefined;
     io.flushErrorOwed = false;
     io.cachedOn = undefined;
+    io.inheritedUuid = 0n;
     return;
   }
+  if (losesInherited(node)) failNextFlush(device, 'once');
   const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
@@ -81,10 +101,9 @@ export function followOwnCache(node: DeviceChange): void {
     io.flushFails !== 'once' &&
     !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.peerDevice.refusedWrite === undefined)
   ) {
-    if (mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device))) {
-      io.flushFails = isAttached ? 'once' : 'unless-found';
-      logLine(device, 'error', 'Writes that were not flushed may be lost: the next flush fails.');
-    } else io.flushFails = undefined;
+    if (mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device)))
+      failNextFlush(device, isAttached ? 'once' : 'unless-found');
+    else io.flushFails = undefined;
   }
   if (io.flushFails !== undefined && peers.some(returnsWithoutCache)) io.flushFails = 'once';
   if (isAttached) io.cachedOn = undefined;
