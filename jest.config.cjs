@@ -34,6 +34,7 @@ const RELEASE_ONLY = [
   'test/clients/fail-over',
   'test/clients/reactor',
   'test/simulation/two-nodes',
+  'test/slow/abandoned-suspend',
   'test/slow/apply-during-upgrade',
   'test/slow/backups-of-postgres',
   'test/slow/drbdmeta',

@@ -1,5 +1,6 @@
 /** One running host: engine, ports, exports and control server put together, and taken apart in order. */
 import { DebugFiles } from './module-files/debug-files';
+import { UserSuspensions } from './user-suspensions';
 import { ControlServer, type KeptControl } from '../control/channel/server';
 import { type KeptPlace } from '../control/channel/host-place';
 import { isSuccess } from '../control/contract/codes';
@@ -96,14 +97,17 @@ export class Daemon {
     const removeParameter = await setUpResyncLimit(settings, host, queue);
     const onPlaced = ({ lock, listener }: KeptPlace): void =>
       PLACE.forEach((name, index) => supervisor.keep(name, index === 0 ? lock : listener));
+    const suspensions = new UserSuspensions((minor) => [...host.snapshots({ minor })][0], ask);
     let stopPublishing: (() => void) | undefined;
     const control: ControlServer | undefined = await ControlServer.listen(
       { directory, nodeName, release, held: true, kept: settings.control, onPlaced },
       {
-        onRequest: (request, respond, from) => {
+        onRequest: (request, respond, from, hasLeft) => {
           restarts.onRequest(request);
           if (request.command === 'new-path') namespaces.newPath(request, from, respond);
           else if (request.command === 'down') void down(parts, request, ask).then(respond);
+          else if (request.command === 'suspend-io') suspensions.suspend(request, respond, hasLeft);
+          else if (request.command === 'resume-io') suspensions.resume(request.minor, respond);
           else ask(request, respond);
         },
         snapshots: (scope) => {

@@ -44,7 +44,9 @@ export const configure: Command = async (invocation) => {
   });
   // Waiting takes time even where there is nothing to wait for.
   const request = built instanceof Promise ? await built : built;
-  const release = 'minor' in request ? lockOf(invocation, request.minor) : undefined;
+  // resume-io cancels a suspend-io that waits, and that one holds the lock.
+  const release =
+    'minor' in request && request.command !== 'resume-io' ? lockOf(invocation, request.minor) : undefined;
   try {
     return await send(invocation, request);
   } finally {

@@ -29,6 +29,17 @@ export function defaultLogBytes(cluster: Cluster): number | undefined {
   return hasBlockDevice ? undefined : logBytesFor((cluster.size ?? 0) / (4 * MIB));
 }
 
+/** Undefined unless the log is too small for `extents`, or for the new size. */
+export function logWarning(cluster: Cluster, extents: number, isResized: boolean): string | undefined {
+  const { name, logBytes } = cluster;
+  const most = extentsIn(logBytes);
+  if (logBytes === LARGE_BYTES)
+    return extents > most ? `${most} is the limit of al-extents, and DRBD uses no more.` : undefined;
+  const isOutgrown = isResized && defaultLogBytes(cluster) !== undefined;
+  if (extents <= most && !isOutgrown) return undefined;
+  return `the meta-data of ${name} were made for al-extents ${most}, and DRBD uses no more. This small activity log stays: only a new resource gets a larger one.`;
+}
+
 /** The size of a disk file, or 0. A large log comes on top of `--size`, so that it never makes the device smaller. */
 export const fileBytes = ({ size, logBytes }: Cluster): number =>
   size === undefined ? 0 : size + (logBytes === undefined ? 0 : MIB);

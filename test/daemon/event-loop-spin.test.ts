@@ -70,5 +70,5 @@ test.each([
 });
 
 test.each(['no', '-1', '0.5', '10001'])('UDRBD_POLL_MICROSECONDS=%s is refused', (text) => {
-  expect(() => readPollWindow({ UDRBD_POLL_MICROSECONDS: text })).toThrow('from 0 to 10000');
+  expect(() => readPollWindow({ UDRBD_POLL_MICROSECONDS: text })).toThrow('whole number from 0 to 10000');
 });

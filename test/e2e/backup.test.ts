@@ -73,7 +73,11 @@ test('a restore brings back every volume on every node, and refuses what would l
   const refusals: readonly (readonly [string, string, RegExp])[] = [
     ['beta', 'udrbd restore --yes r0 all*', /not Primary on beta/],
     ['alpha', 'udrbd restore r0 all* <<< no', /DESTROYS DATA: overwrite r0\/1[^]*nothing was changed/],
-    ['alpha', 'truncate -s 33M large; udrbd restore --yes r0/0 large', /r0\/0 is too small/],
+    [
+      'alpha',
+      'truncate -s 33M large; udrbd restore --yes r0/0 large',
+      /r0\/0 is too small.*Enlarge its disks/,
+    ],
     ['alpha', 'head -c 4097 all*/0.img > part; udrbd restore --yes r0/0 part', /an unfinished backup/],
     ['alpha', 'gzip < all*/0.img | udrbd restore --yes r0/0 -', /not a raw image/],
     ['beta', 'udrbd backup r0 part', /part exists/],

@@ -61,6 +61,14 @@ test.each([
 });
 
 test.each([
+  ['--size=10G', '--size=100G', 'small activity log stays'],
+  ['--size=100G', '--option=al-extents=70000', '65534 is the limit'],
+])('init warns about the log after %s and %s', async (size, change, warning) => {
+  await machines.init('ab', size);
+  expect((await machines.on('a', 'udrbd', 'init', '--from=r0.res', change)).output).toContain(warning);
+});
+
+test.each([
   ['--size=25G', [], 8],
   ['--size=100G', [], 80],
   ['--size=100G', ['--option=al-extents=6433'], 8],

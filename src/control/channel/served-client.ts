@@ -21,7 +21,12 @@ import { type ResourceFacts } from '../contract/refusals';
 
 export interface ControlServerCallbacks {
   /** Answers exactly once, now or later, by calling `respond`. `from`: descriptor of the connection, -1 if it has ended. */
-  onRequest(request: ControlRequest, respond: (reply: ControlReply) => void, from: number): void;
+  onRequest(
+    request: ControlRequest,
+    respond: (reply: ControlReply) => void,
+    from: number,
+    hasLeft: () => boolean,
+  ): void;
   /** State of one resource (none if unknown), or of all in the order of their creation. */
   snapshots(scope?: DumpScope): Iterable<ResourceSnapshot>;
   facts?(resource?: string): readonly ResourceFacts[];
@@ -354,6 +359,11 @@ export class Client {
       done(isSuccess(reply.code));
       if (this.waiting.length > 0) setImmediate(() => this.takeUp());
     };
-    this.callbacks.onRequest(request, respond, this.socket.destroyed ? -1 : this.fd);
+    this.callbacks.onRequest(
+      request,
+      respond,
+      this.socket.destroyed ? -1 : this.fd,
+      () => this.socket.destroyed,
+    );
   }
 }

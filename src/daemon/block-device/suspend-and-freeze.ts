@@ -19,6 +19,7 @@ type Ask = () => Promise<ControlReply>;
 interface Attempt {
   readonly resource: string;
   isCancelled: boolean;
+  stopWaiting?: () => void;
 }
 
 const failure = (text: string): ControlReply => ({ code: ErrorCode.InvalidRequest, infoTexts: [text] });
@@ -39,9 +40,11 @@ export class SuspendAndFreeze {
 
   /** `volumes`: of one resource. */
   async suspend(resource: string, volumes: readonly ServedDevice[], ask: Ask): Promise<ControlReply> {
-    const attempt = { resource, isCancelled: false };
+    const attempt: Attempt = { resource, isCancelled: false };
     this.attempts.add(attempt);
-    const problem = await problemOf(Promise.all(volumes.map((served) => this.freeze(served, attempt))));
+    const cancelled = new Promise<void>((resolve) => (attempt.stopWaiting = resolve));
+    const frozen = Promise.all(volumes.map((served) => this.freeze(served, attempt)));
+    const problem = await problemOf(Promise.race([frozen, cancelled]));
     const reason = attempt.isCancelled ? 'resume-io was run meanwhile' : problem;
     attempt.isCancelled = true;
     const reply =
@@ -74,7 +77,11 @@ export class SuspendAndFreeze {
   }
 
   async resume(resource: string, volumes: readonly ServedDevice[], ask: Ask): Promise<ControlReply> {
-    for (const attempt of this.attempts) if (attempt.resource === resource) attempt.isCancelled = true;
+    for (const attempt of this.attempts) {
+      if (attempt.resource !== resource) continue;
+      attempt.isCancelled = true;
+      attempt.stopWaiting?.();
+    }
     const reply = await ask();
     const open = volumes.filter((served) => served.requests.isOpen || this.frozen.has(served));
     if (!isSuccess(reply.code) || open.length === 0) return reply;

@@ -23,7 +23,7 @@ export function readPollWindow({ UDRBD_POLL_MICROSECONDS: text }: NodeJS.Process
   if (/^\d+$/.test(text) && Number(text) <= LONGEST_WINDOW) return Number(text) / 1000;
   throw new ControlError(
     'not-permitted',
-    `UDRBD_POLL_MICROSECONDS is '${text}': use a number from 0 to ${LONGEST_WINDOW}`,
+    `UDRBD_POLL_MICROSECONDS is '${text}': use a whole number from 0 to ${LONGEST_WINDOW}`,
   );
 }
 

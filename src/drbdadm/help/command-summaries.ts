@@ -78,7 +78,7 @@ export const commandSummaries: Readonly<Record<string, string>> = {
   disconnected: 'run the handler for a lost connection',
   'new-minor': 'create volumes of a running resource',
   'del-minor': 'remove volumes of a running resource',
-  'suspend-io': 'suspend I/O',
+  'suspend-io': 'freeze file systems and suspend I/O',
   'resume-io': 'resume I/O',
   'set-gi': 'set data generation identifiers in meta-data',
   'new-current-uuid': 'create a new current UUID',

@@ -11,7 +11,7 @@ import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder, TIME
 import { fileDifferences } from '../file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
 import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
-import { defaultLogBytes, extentsIn, logBytesFor } from '../log-size';
+import { defaultLogBytes, logBytesFor, logWarning } from '../log-size';
 import { isFromInit } from '../join-notes';
 import { asVersion } from '../manager-history';
 import {
@@ -150,12 +150,9 @@ function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | un
   let text = former === undefined ? resourceFile(cluster) : withCluster(former, cluster);
   if (given.timeouts !== undefined) text = withTimeouts(text, cluster);
   text = withOptions(text, given, cluster);
-  const { logBytes } = cluster;
-  if (extentsOf(text, cluster) > extentsIn(logBytes))
-    say(
-      2,
-      `udrbd: warning: the meta-data of ${cluster.name} were made for al-extents ${extentsIn(logBytes)}, and DRBD uses no more. Only a new resource gets a larger activity log.`,
-    );
+  const isResized = former !== undefined && given.size !== undefined;
+  const warning = logWarning(cluster, extentsOf(text, cluster), isResized);
+  if (warning !== undefined) say(2, `udrbd: warning: ${warning}`);
   text = sealed(text, cluster, former);
   const found = clusterOfText(text, `the new file of ${cluster.name}`);
   refuseSizeOption(found, former && clusterOfText(former.text, cluster.name));

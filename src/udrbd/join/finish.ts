@@ -89,7 +89,7 @@ function whatIsNext(joining: Joining, state: ResourceState): string {
       ? `${name} can be used when more disks are connected and UpToDate.`
       : `${name} may be in use on a node that is not connected. Use it here only if that node is off.`;
   const device = deviceOf(me);
-  const mkfs = isUnused(joining, state) ? `mkfs.ext4 ${device} once, then ` : '';
+  const mkfs = isUnused(joining, state) ? `mkfs.ext4 ${device} once if it holds no data yet, then ` : '';
   return mount === undefined
     ? `${name} is ready as ${device}, for one node at a time: ${mkfs}mount -o _netdev ${device} FOLDER`
     : `${name} is ready: mount -o _netdev ${device} ${mount}`;

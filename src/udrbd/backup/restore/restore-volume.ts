@@ -50,7 +50,7 @@ export class VolumeRestore {
     if (size <= this.capacity) return;
     const needs = isAll ? `needs ${size}` : 'has more; a raw stream does not tell how many';
     throw new SetupError(
-      `${this.name} is too small: it has ${this.capacity} bytes, and ${this.image.name} ${needs}`,
+      `${this.name} is too small: it has ${this.capacity} bytes, and ${this.image.name} ${needs}. Enlarge its disks; for files, give 'udrbd init --from' a larger --size and run 'udrbd apply'.`,
     );
   }
   private checkSectors(size: number): void {
