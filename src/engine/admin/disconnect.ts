@@ -94,7 +94,7 @@ function tryDisconnect(
       connection.next.cstate = ConnectionState.Disconnecting;
       if (connection.now.cstate !== ConnectionState.Connected) return;
       if (outcome) {
-        if (who !== 'peer') noteLeftOut(resource, [connection], outcome.targetReachable);
+        if (who !== 'peer') noteLeftOut(resource, outcome.targetReachable);
         // A node that leaves a Primary will have old data, unless that Primary has no data and quorum keeps it from writing.
         const cannotWrite = resource.usesQuorum && arePrimariesIncapable(outcome);
         noteFarPrimaries(resource, outcome.primaryNodes, cannotWrite);

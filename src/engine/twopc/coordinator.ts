@@ -32,7 +32,7 @@ import { isClusterWide, localLast } from './cluster-change';
 import { ownTurn, restAfterConnect } from './connect-turns';
 import { beginHandshake, endSession, isComparing84 } from './exchange';
 import { hangsTooLongFor } from './hanging-disk';
-import { noteVoteGiven } from './keep-votes';
+import { noteLeftOut, noteVoteGiven } from './keep-votes';
 import { cannotBeOutdated, outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
 import { isConnected } from '../facts/derived';
 import { sendState } from '../send/announce';
@@ -322,6 +322,7 @@ class Coordinator implements LocalTransaction {
     const text = `Committing cluster-wide state change ${this.tid} (${this.elapsed()}ms)`;
     logLine(this.resource, 'info', text);
     noteVoteGiven(this.resource, this.change.target);
+    noteLeftOut(this.resource, this.outcome.reachable);
     const last = localLast(this.change, this.word);
     if (last) this.sendVerdict('P_TWOPC_COMMIT');
     const options = { ...this.change.options, prepared: true, reachable: this.outcome.reachable };

@@ -2,7 +2,7 @@
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
-import { complement, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';
+import { complement, hasNode, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';
 import { noteLeftDisks } from '../state/members';
 
 /** The disk state of a connecting peer is known only from its handshake. */
@@ -43,8 +43,9 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   if (present.some(hasGoodDisk)) keepVotes(resource, resource.keepsVoteFor & nodesOf(present));
 }
 
-/** Records the nodes that a two-phase commit with these neighbours did not reach. */
-export function noteLeftOut(resource: Resource, neighbours: readonly Connection[], reached: NodeMask): void {
+/** Records the nodes that a two-phase commit did not reach, whoever coordinates it. */
+export function noteLeftOut(resource: Resource, reached: NodeMask): void {
+  const neighbours = resource.connections.filter(({ peerNodeId }) => hasNode(reached, peerNodeId));
   if (neighbours.some(hasGoodDisk)) resource.leftOut |= complement(reached);
 }
 export function forgetLeftOut(resource: Resource): void {

@@ -312,9 +312,7 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   const text = `Committing remote state change ${packet.tid} (primary_nodes=${hex(packet.primaryNodes)})`;
   logLine(from, 'info', text);
   const reachable = commitReachableNodes(packet) ?? undefined;
-  const reached = reachable ?? NO_NODES;
-  const neighbours = resource.connections.filter(({ peerNodeId }) => hasNode(reached, peerNodeId));
-  noteLeftOut(resource, neighbours, reached);
+  noteLeftOut(resource, reachable ?? NO_NODES);
   noteConnect(remote);
   const agreed = { ...packet, areIncapable: (packet.flags & TWOPC_FLAG.PRI_INCAPABLE) !== 0 };
   const options = { ...remoteOptions(remote), prepared: true, twopc: true, reachable };

@@ -713,3 +713,10 @@ test.each(['power-off', 'kill', 'pull'])(
     expect(playHistory(history)).toBeUndefined();
   },
 );
+
+test('a refused reload keeps no vote for a disk that its own disconnect has left out', () => {
+  const steps = 'cut a b; reload c, until disk-operation 7; cut c b';
+  expect(playHistory(parseHistory([...(layouts.get('two-disks-client') ?? []), steps].join('; ')))).toBe(
+    'c is replaced although a majority is well and connected',
+  );
+});
