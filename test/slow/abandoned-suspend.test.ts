@@ -15,6 +15,8 @@ onMachine('a suspend-io that is killed or cancelled is undone, and a lost peer i
     await lab.sh('on alpha drbdadm primary r0 && mkfs.ext4 -q $A && mount $A mnt');
     await lab.sh('echo first >mnt/orders && udrbd lab cut alpha beta');
     expect(await lab.sh('on alpha timeout 2 drbdadm suspend-io r0 || echo $?')).toBe('124');
+    await lab.untilSays(STATUS, /suspended:quorum/);
+    expect(await lab.refused(SUSPEND)).toContain('its I/O is suspended already');
     await lab.sh('udrbd lab heal');
     await lab.untilLogged('alpha', /\[resume-io\]/);
     await lab.sh('touch mnt/thawed && umount mnt');

@@ -64,8 +64,10 @@ export class SuspendAndFreeze {
     const [holders = []] = await services.findHolders([device]);
     const mounts = holders.filter(({ mountPoint, write }) => mountPoint !== undefined && write);
     if (attempt.isCancelled) return;
-    if (facts.suspension(served.device.minor) !== undefined) {
-      if (mounts.length === 0 || this.frozen.has(served)) return;
+    const suspension = facts.suspension(served.device.minor);
+    if (suspension !== undefined) {
+      // Under any other suspension, an earlier command's freeze may still be waiting.
+      if (mounts.length === 0 || (suspension === 'primary-by-user' && this.frozen.has(served))) return;
       throw new Error('its I/O is suspended already');
     }
     if (mounts.length > 0) {
