@@ -49,7 +49,10 @@ export function makeView(
   const { device, uuids } = peerDevice;
   const superblock = device.backing?.superblock;
   if (superblock === undefined || uuids === undefined) return undefined;
-  const disk = peerDevice.session.initialStateSent ? peerDevice.announced.disk : device.now.disk;
+  // An attaching peer compares with our answer. That may still wait for the meta-data, as at the end of a resync.
+  const answers =
+    attach && peerDevice.now.pdsk === DiskState.Negotiating && device.now.disk === DiskState.UpToDate;
+  const disk = peerDevice.session.initialStateSent && !answers ? peerDevice.announced.disk : device.now.disk;
   const fromMetadata = diskStateFromMetadata(committedDevice(device), 'old');
   const negotiating = disk === DiskState.Negotiating;
   const seenAs = fromMetadata === DiskState.Inconsistent ? fromMetadata : DiskState.Consistent;

@@ -720,3 +720,11 @@ test('a refused reload keeps no vote for a disk that its own disconnect has left
     'c is replaced although a majority is well and connected',
   );
 });
+
+test('a disk that has just become UpToDate resyncs a peer that attaches before it has heard so', () => {
+  const steps =
+    'luck 50445; slow-disk a 0.84,; lag a b 12 data,; lag a c 16 data,; slow-disk b 6.3,; lag b a 17 data,; lag b c 14 data,; slow-disk c 6.8,; lag c a 15 data,; lag c b 11 data,; wait, 200 ms; lag c a 1.3 data,; lag c b 1.3 data,; fail c, 280 ms; pull b; mend c,; slow-disk c 1.7,; wait, until change 6; wait, 0.21 ms; wait, 10 ms; mend b,; slow-disk b 1.2,; wait, 4300 ms; reload a, 1900 ms';
+  expect(
+    playHistory(parseHistory([...(layouts.get('three-disks') ?? []), steps].join('; '))),
+  ).toBeUndefined();
+});
