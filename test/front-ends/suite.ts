@@ -150,7 +150,9 @@ function restarts({ it, pair }: Subject): void {
   });
 
   it('and across a crash with more requests under way than the queue holds', async () => {
-    await pair().run(`fallocate -l 1M mnt/deep
+    // fio must not need the journal: the other writer's commit may be waiting for the stopped peer.
+    await pair()
+      .run(`mount -o remount,lazytime mnt; dd if=/dev/zero of=mnt/deep bs=1M count=1 oflag=direct conv=fsync status=none
       worker=$(cat alpha/drbdd.pid); kill -STOP $(cat beta/drbdd.pid)
       fio --name=deep --filename=mnt/deep --size=1M --rw=randwrite --bs=4k --direct=1 --ioengine=libaio --iodepth=128 \\
         --verify=crc32c --verify_state_save=0 --thread --output=fio.log &
