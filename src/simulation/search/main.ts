@@ -62,7 +62,7 @@ function processorSeconds(): number {
 function printFound(found: Found, command: Command): void {
   // Shortening can take many minutes.
   if (!found.isCounted)
-    console.error(`shortening ${found.kind} on ${found.layout}: ${found.lines.join('; ')}`);
+    process.stderr.write(`shortening ${found.kind} on ${found.layout}: ${found.lines.join('; ')}\n`);
   const { kind, text, layout, lines } = shortened(found, layouts.get(found.layout) ?? [], command.shorten);
   print(`${found.isCounted ? 'counted' : 'FAILED'} ${kind}: ${text}`);
   print(`  npm run explore -- --layout ${layout} --play '${lines.join('; ')}'`);
