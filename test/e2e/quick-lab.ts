@@ -20,8 +20,14 @@ const BLOCK = 4096;
 const patience = ['ping-int=1', 'ping-timeout=30', 'connect-int=1', 'socket-check-timeout=1'];
 const plain: Wishes = { hosts: 3, clients: 0, resources: 1, volumes: 1, size: 8 * MiB, option: [] };
 
-/** A lab where all is as it should be. */
-export const well = ['connection=Connected', 'replication=Established', 'disk=UpToDate', 'quorum=true'];
+/** A lab where all is as it should be. Out-of-sync bits between UpToDate disks would start a resync a second later. */
+export const well = [
+  'connection=Connected',
+  'replication=Established',
+  'disk=UpToDate',
+  'quorum=true',
+  'out-of-sync=0',
+];
 /** What a write has come to: `done`, or the reason why not. */
 export const outcome = (write: Promise<unknown>): Promise<string> =>
   write.then(
