@@ -9,7 +9,7 @@ const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
 const { pageOf, resultOf, writePages } = require('./evidence/page.cjs');
-const { hashOfPrograms, runsOn, stepsOf, writeCommitted } = require('./evidence/records.cjs');
+const { currentRuns, hashOfPrograms, stepsOf, writeCommitted } = require('./evidence/records.cjs');
 const suites = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
@@ -17,7 +17,7 @@ const FORMER_NAMES = new Map([
   ['suites', Object.keys(suites).filter((name) => suites[name].ci !== undefined)],
   ['kernel-matrix', ['kernel']],
 ]);
-const recordedSteps = () => stepsOf(suites, runsOn(root, hashOfPrograms(root)));
+const recordedSteps = () => stepsOf(suites, currentRuns(root, suites));
 
 function nameOfCode() {
   const git = (...words) => spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? '';
@@ -61,7 +61,7 @@ function main() {
   if (values['dry-run']) return 0;
   const steps = recordedSteps();
   writePages(root, pageOf(nameOfCode(), steps));
-  writeCommitted(root, hashOfPrograms(root));
+  writeCommitted(root, currentRuns(root, suites));
   for (const step of steps)
     console.log(
       [`${step.name}: ${resultOf(step).replaceAll('*', '')}`, ...new Set(step.run?.lacks)].join('\n  '),

@@ -71,11 +71,11 @@ async function main([name, ...given]) {
   const isStep = given[0] === '--as-step';
   const words = given.slice(isStep ? 1 : 0);
   const isRecorded = words.length === 0 && (isStep || suite.ci !== undefined);
-  const hash = isRecorded ? attempt(() => hashOfPrograms(root)) : undefined;
+  const hash = isRecorded ? attempt(() => hashOfPrograms(root, suite.uses)) : undefined;
   const run = await execute(name, suite, words);
   const isWhole = process.env.UDRBD_RELEASE !== undefined || suite.part === undefined;
   const times = { ended: Date.now(), seconds: Math.round(process.uptime()) };
-  if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run, ...times }));
+  if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run, ...times }, suite.uses));
   return run.status;
 }
 

@@ -7,6 +7,7 @@
 //   part      what CI runs of it, if that is not all
 //   release   variables that only the release check sets or removes
 //   isRandom  each run has new seeds, so a later pass does not cancel a failure
+//   uses      all files that it runs, if that is not the whole product: only a change of these opens the step again
 //   needs     the variable that names files from outside the repository
 const fs = require('node:fs');
 const path = require('node:path');
@@ -17,10 +18,15 @@ const passed = (unit) => [/^(\d+) passed, \d+ failed$/, unit];
 const EXPLORED = [/: (\d+) histories.* states, 0 failed/, 'histories'];
 
 const node = (words, cases) => ({ command: ['node', ...words.split(' ')], cases });
+/** A bundle of the simulator has the engine in it, and loads no other file. */
+const simulated = (words, cases, ...more) => ({
+  ...node(words, cases),
+  uses: [words.split(' ')[0], ...more],
+});
 const tests = (...files) => ({ command: ['node', 'node_modules/jest/bin/jest.js'], files, cases: TESTS });
 const inBand = (...files) => ({ ...tests(...files), command: [...tests().command, '--runInBand'] });
 const hourOfSearch = (options) => ({
-  ...node(`dist/search.cjs --seconds 3600 ${options}`.trim(), passed('histories')),
+  ...simulated(`dist/search.cjs --seconds 3600 ${options}`.trim(), passed('histories')),
   isRandom: true,
 });
 
@@ -50,10 +56,10 @@ module.exports = {
   check: { what: 'lint, types, module boundaries, unused code, links', ...node('scripts/check.cjs', passed('checks')), ci: 'first' },
   short: { what: 'the quick tests of all modules', ...tests(), ci: 'first', part: SEEDS },
   slow: { what: 'real daemons, disks, reloads, backups, scrubs', ...tests('test/slow', ...read('test/long-files.txt').match(/^test.*/gm)), ci: 'slow', part: 'a sample' },
-  model: { what: 'the model of quorum, and bugs planted in it', ...node('scripts/model-check.cjs', passed('runs')), ci: 'clockless', nice: 19, part: 'fewer layouts and bugs' },
+  model: { what: 'the model of quorum, and bugs planted in it', ...simulated('scripts/model-check.cjs', passed('runs'), 'test/model/quorum.m'), ci: 'clockless', nice: 19, part: 'fewer layouts and bugs' },
   'engine-search': { what: "the search, with a seed from the engine's sources", ...node('scripts/search-runs.cjs', passed('histories')), ci: 'clockless', nice: 19 },
-  simulation: { what: 'the simulator, with fixed seeds', ...node('scripts/simulation-runs.cjs', passed('seeds')), ci: 'clockless', nice: 19, part: 'a sixteenth of the seeds' },
-  explorer: { what: 'any two faults, and each single step', ...node('scripts/explorer-runs.cjs', EXPLORED), ci: 'clockless', nice: 19, part: 'no faults at single packets' },
+  simulation: { what: 'the simulator, with fixed seeds', ...simulated('scripts/simulation-runs.cjs', passed('seeds'), 'dist/simulate.cjs'), ci: 'clockless', nice: 19, part: 'a sixteenth of the seeds' },
+  explorer: { what: 'any two faults, and each single step', ...simulated('scripts/explorer-runs.cjs', EXPLORED, 'dist/explore.cjs'), ci: 'clockless', nice: 19, part: 'no faults at single packets' },
   seeds: { what: 'the simulator itself', ...tests('test/simulation/two-nodes', 'test/simulation/checker'), ci: 'clockless', nice: 19, part: 'only its checker' },
   mutation: { what: 'bugs planted in the engine are found', ...node('scripts/mutation-check.cjs', [/^(\d+) of \d+ mutations found/, 'bugs']), ci: 'clockless', nice: 5, part: 'about a third' },
   rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'clockless', nice: 5 },
@@ -69,8 +75,8 @@ module.exports = {
   'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand('test/power-cuts'), cases: [/^(\d+) power cuts were checked/, 'cuts'] },
   image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']) },
   restarts: { what: '50 reloads and 50 crashes under load', ...tests('test/slow/restarts-under-load'), env: { UDRBD_RESTARTS: '50' } },
-  explore: { what: 'any two faults on all layouts', ...node('dist/explore.cjs', EXPLORED) },
-  operations: { what: 'any two steps, and two faults with an operation', ...node('scripts/explorer-runs.cjs operations --all', EXPLORED) },
+  explore: { what: 'any two faults on all layouts', ...simulated('dist/explore.cjs', EXPLORED) },
+  operations: { what: 'any two steps, and two faults with an operation', ...simulated('scripts/explorer-runs.cjs operations --all', EXPLORED, 'dist/explore.cjs') },
   search: { what: 'an hour of the search with two faults', ...hourOfSearch('--faults 2 --operations 1') },
   'many-faults': { what: 'an hour of it with eight', ...hourOfSearch('--faults 8 --operations 2') },
   soak: {

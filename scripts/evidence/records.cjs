@@ -4,30 +4,35 @@ const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
 
-/** The runs behind EVIDENCE.md, after a line with their hash. */
+/** The runs behind EVIDENCE.md, each after its hash. */
 const COMMITTED = 'scripts/evidence/runs.txt';
 
-/** Of what users install, without the manual and the build's version: every commit changes that, also one of the evidence. */
-function hashOfPrograms(root) {
+function allPrograms(root) {
   const below = (folder) =>
     fs.readdirSync(path.join(root, folder), { recursive: true }).map((name) => `${folder}/${name}`);
   const bundles = fs.readdirSync(path.join(root, 'dist')).filter((name) => /^(?!player-).*\.cjs$/.test(name));
-  const files = [
+  return [
     ...bundles.map((name) => `dist/${name}`),
     ...['bin', 'dist/native', 'packaging'].flatMap(below),
-  ];
+  ].filter(
+    (name) =>
+      !name.endsWith('.md') && fs.statSync(path.join(root, name), { throwIfNoEntry: false })?.isFile(),
+  );
+}
+
+/** Without the build's version: every commit changes that, also one of the evidence. */
+function hashOfPrograms(root, files = allPrograms(root)) {
   const version = fs.readFileSync(path.join(root, 'dist/.built'), 'latin1');
   const hash = createHash('sha256');
   for (const name of files.toSorted()) {
     const file = path.join(root, name);
-    if (name.endsWith('.md') || !fs.statSync(file, { throwIfNoEntry: false })?.isFile()) continue;
     hash.update(`${name}\0${fs.readFileSync(file, 'latin1').replaceAll(version, '')}\0`, 'latin1');
   }
   return hash.digest('hex').slice(0, 12);
 }
 
-function addRun(root, hash, run) {
-  if (hashOfPrograms(root) !== hash) throw new Error('the programs have changed during the run');
+function addRun(root, hash, run, files) {
+  if (hashOfPrograms(root, files) !== hash) throw new Error('the programs have changed during the run');
   fs.mkdirSync(path.join(root, '.evidence'), { recursive: true });
   fs.appendFileSync(path.join(root, '.evidence', hash), `${JSON.stringify(run)}\n`);
 }
@@ -36,17 +41,26 @@ const linesOf = (file) => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8').m
 
 /** Those of this clone and the committed ones, oldest first. */
 function runsOn(root, hash) {
-  const [committedHash, ...committed] = linesOf(path.join(root, COMMITTED));
+  const committed = linesOf(path.join(root, COMMITTED)).filter((line) => line.startsWith(`${hash} `));
   const lines = [
-    ...(committedHash === hash ? committed : []),
+    ...committed.map((line) => line.slice(hash.length + 1)),
     ...linesOf(path.join(root, '.evidence', hash)),
   ];
   return Array.from(new Set(lines), (line) => JSON.parse(line)).sort((a, b) => a.ended - b.ended);
 }
 
+/** Those that count now: each suite's on the programs that it uses. */
+function currentRuns(root, suites) {
+  const ofAll = hashOfPrograms(root);
+  return Object.entries(suites).flatMap(([name, { uses }]) => {
+    const hash = uses === undefined ? ofAll : hashOfPrograms(root, uses);
+    return runsOn(root, hash).flatMap((run) => (run.name === name ? { hash, ...run } : []));
+  });
+}
+
 /** The build is reproducible, so another clone of the same sources can go on from these runs. */
-function writeCommitted(root, hash) {
-  const lines = [hash, ...runsOn(root, hash).map((run) => JSON.stringify(run))];
+function writeCommitted(root, runs) {
+  const lines = runs.map(({ hash, ...run }) => `${hash} ${JSON.stringify(run)}`);
   fs.writeFileSync(path.join(root, COMMITTED), `${lines.join('\n')}\n`);
 }
 
@@ -82,4 +96,4 @@ const stepsOf = (suites, runs) =>
     return { name, suite, ...outcome, isOpen: outcome.state !== 'passed' && !isExcused };
   });
 
-module.exports = { addRun, hashOfPrograms, runsOn, stepsOf, writeCommitted };
+module.exports = { addRun, currentRuns, hashOfPrograms, runsOn, stepsOf, writeCommitted };

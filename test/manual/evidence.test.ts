@@ -6,6 +6,7 @@ import path from 'node:path';
 const { pageOf, pagesOfManual, withFigures } = require('../../scripts/evidence/page.cjs');
 const {
   addRun,
+  currentRuns,
   hashOfPrograms,
   runsOn,
   stepsOf,
@@ -84,6 +85,16 @@ test('a run counts for the same programs of a later commit, and for no others', 
   expect(runsOn(tree, build('0.2.2', 'flush()'))).toEqual([PASS]);
   expect(runsOn(tree, build('0.2.2', ''))).toEqual([]);
   expect(() => addRun(tree, hash, PASS)).toThrow('changed during the run');
+
+  // A step that uses one program outlasts changes of the others.
+  const uses = ['dist/search.cjs'];
+  const counting = (): unknown[] => currentRuns(tree, { one: { uses } });
+  fs.writeFileSync(path.join(tree, 'dist/search.cjs'), 'search()');
+  addRun(tree, hashOfPrograms(tree, uses), PASS, uses);
+  build('0.2.3', 'other()');
+  expect(counting()).toMatchObject([PASS]);
+  fs.writeFileSync(path.join(tree, 'dist/search.cjs'), '');
+  expect(counting()).toEqual([]);
   fs.rmSync(tree, { recursive: true });
 });
 
@@ -98,7 +109,7 @@ test('another clone goes on from the committed runs, and counts each once and in
   const cloneHas = (run: object): void =>
     fs.writeFileSync(path.join(tree, '.evidence/abc'), JSON.stringify(run));
   cloneHas(later);
-  writeCommitted(tree, 'abc');
+  writeCommitted(tree, [{ hash: 'abc', ...later }]);
   expect(runsOn(tree, 'abc')).toEqual([later]);
   cloneHas(earlier);
   expect([runsOn(tree, 'abc'), runsOn(tree, 'def')]).toEqual([[earlier, later], []]);
