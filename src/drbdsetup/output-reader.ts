@@ -1,9 +1,9 @@
 /*
  * What a program that rarely writes must look after itself: a pipe that nobody reads any more, signals.
  */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { isIgnored } from '../control/program/ignored-signals';
+import { type Started, startProgram } from '../control/program/run-to-end';
 
 /** A command that is over by then needs no watch. */
 const START_MS = 300;
@@ -17,23 +17,18 @@ const INTERVAL = '0.3';
  */
 export function watchReader(descriptor: number, onGone: () => void): () => void {
   if (!isPipe(descriptor)) return () => undefined;
-  let end = (): void => undefined;
+  let tail: Started | undefined;
   const timer = setTimeout(() => {
     const words = ['-f', '-s', INTERVAL, '--pid', String(process.pid), '/dev/null'];
-    const tail = spawn('tail', words, { stdio: ['ignore', descriptor, 'ignore'] });
+    tail = startProgram(['tail', ...words], { stdio: ['ignore', descriptor, 'ignore'] });
     tail.unref();
-    tail.on('error', () => undefined);
-    tail.on('exit', (_, signal) => {
-      if (signal === 'SIGPIPE') onGone();
-    });
-    end = () => {
-      tail.removeAllListeners('exit').kill();
-    };
+    void tail.ended.then(({ signal }) => tail !== undefined && signal === 'SIGPIPE' && onGone());
   }, START_MS);
   timer.unref();
   return () => {
     clearTimeout(timer);
-    end();
+    tail?.kill();
+    tail = undefined;
   };
 }
 

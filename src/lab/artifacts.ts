@@ -1,7 +1,7 @@
 /** What is left of a lab for those who look at a failed job: configuration, logs, events with times, the last status. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { type Started, startProgram } from '../control/program/run-to-end';
 import { hostState } from './daemons';
 import { type Lab, LabError } from './lab';
 import { hostEnvironment, type LabHost } from './lab-host';
@@ -13,7 +13,7 @@ import { secretsRemoved } from '../language/masked-secrets';
 const LOOK_AGAIN = 100;
 
 export class Recorder {
-  private readonly listeners = new Map<string, ChildProcess>();
+  private readonly listeners = new Map<string, Started>();
   private isOver = false;
   private timer: NodeJS.Timeout | undefined;
 
@@ -41,14 +41,13 @@ export class Recorder {
   }
   private follow(lab: Lab, host: LabHost): void {
     const file = fs.openSync(path.join(this.directory, `${host.name}.events`), 'a');
-    const child = spawn('drbdsetup', ['events2', '--timestamps', 'all'], {
+    const child = startProgram(['drbdsetup', 'events2', '--timestamps', 'all'], {
       env: hostEnvironment(host, lab.configFile),
       stdio: ['ignore', file, 'ignore'],
     });
     fs.closeSync(file);
     this.listeners.set(host.name, child);
-    const ended = (): void => void this.listeners.delete(host.name);
-    child.on('error', ended).on('exit', ended);
+    void child.ended.then(() => this.listeners.delete(host.name));
   }
   async end(lab: Lab): Promise<void> {
     this.isOver = true;

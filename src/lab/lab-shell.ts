@@ -1,8 +1,8 @@
 /** A program or a shell on a host of the lab, as if one had logged in there. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
+import { shellStatus, startProgram } from '../control/program/run-to-end';
+import { errorCode } from '../control/program/system-error';
 import { hostState } from './daemons';
 import { type Lab, LabError } from './lab';
 import { hostEnvironment, type LabHost } from './lab-host';
@@ -30,39 +30,29 @@ function mustBeUp(host: LabHost): void {
 export function runThere(lab: Lab, host: LabHost, words: readonly string[]): Promise<number> {
   mustBeUp(host);
   const env = hostEnvironment(host, lab.configFile);
-  const [program = '', ...args] = words.length > 0 ? words : shellOf(host);
-  return runProgram(program, args, words.length > 0 ? env : { ...env, PS1: `${host.name}:\\w\\$ ` });
+  if (words.length > 0) return runProgram(words, env);
+  return runProgram(shellOf(host), { ...env, PS1: `${host.name}:\\w\\$ ` });
 }
 
-export function runProgram(
-  program: string,
-  args: readonly string[],
+export async function runProgram(
+  command: readonly string[],
   env: NodeJS.ProcessEnv,
   onStarted: (pid: number) => void = () => undefined,
 ): Promise<number> {
-  return new Promise((resolve, reject) => {
-    const child = spawn(program, args, { env, stdio: 'inherit' });
-    // The terminal sends its signals to both of us; the child decides what they mean.
-    const wait = (): void => undefined;
-    const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
-    process.on('SIGINT', wait).on('SIGTERM', pass).on('SIGHUP', pass);
-    const settle = (): void => void process.off('SIGINT', wait).off('SIGTERM', pass).off('SIGHUP', pass);
-    if (child.pid !== undefined) onStarted(child.pid);
-    child.on('error', (error) => {
-      settle();
-      const code = 'code' in error ? error.code : undefined;
-      if (code !== 'ENOENT' && code !== 'EACCES') reject(error);
-      else {
-        fs.writeSync(
-          2,
-          `udrbd: ${program}: ${code === 'ENOENT' ? 'command not found' : 'cannot be executed'}\n`,
-        );
-        resolve(code === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE);
-      }
-    });
-    child.on('exit', (code, signal) => {
-      settle();
-      resolve(signal === null ? (code ?? 0) : 128 + os.constants.signals[signal]);
-    });
-  });
+  const child = startProgram(command, { env, stdio: 'inherit' });
+  // The terminal sends its signals to both of us; the child decides what they mean.
+  const wait = (): void => undefined;
+  const pass = (signal: NodeJS.Signals): void => void child.kill(signal);
+  process.on('SIGINT', wait).on('SIGTERM', pass).on('SIGHUP', pass);
+  if (child.pid !== undefined) onStarted(child.pid);
+  const exit = await child.ended;
+  process.off('SIGINT', wait).off('SIGTERM', pass).off('SIGHUP', pass);
+  if (exit.error === undefined) return shellStatus(exit);
+  const code = errorCode(exit.error);
+  if (code !== 'ENOENT' && code !== 'EACCES') throw exit.error;
+  fs.writeSync(
+    2,
+    `udrbd: ${command[0]}: ${code === 'ENOENT' ? 'command not found' : 'cannot be executed'}\n`,
+  );
+  return code === 'ENOENT' ? NOT_FOUND : NOT_EXECUTABLE;
 }

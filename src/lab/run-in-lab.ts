@@ -56,8 +56,7 @@ export async function runInLab(words: readonly string[], wishes: RunWishes): Pro
     recorder = wishes.artifacts === undefined ? undefined : new Recorder(path.resolve(wishes.artifacts));
     lab = await newLab(directory, wishes);
     recorder?.begin(lab);
-    const [program = '', ...args] = words;
-    const code = await runProgram(program, args, environment(lab), (pid) => guard.stdin?.write(`${pid}\n`));
+    const code = await runProgram(words, environment(lab), (pid) => guard.stdin?.write(`${pid}\n`));
     guard.stdin?.write('over\n');
     return code;
   } finally {

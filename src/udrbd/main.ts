@@ -1,8 +1,8 @@
 /** The program udrbd: what the real tools do not have. */
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';
+import { runNow } from '../control/program/run-to-end';
 import { labCommand } from '../lab/commands/lab-command';
 import { runDemo } from '../lab/demo/demo';
 import { LabError } from '../lab/lab';
@@ -71,8 +71,8 @@ function describe(): Command {
     .argument('[arguments...]')
     .action((words: readonly string[]) => {
       const drbdadm = path.join(path.dirname(fs.realpathSync(process.argv[1] ?? '')), 'drbdadm');
-      const { status } = spawnSync(drbdadm, ['top', ...words], { stdio: 'inherit' });
-      process.exitCode = status ?? 1;
+      const { exitCode, signal, error } = runNow([drbdadm, 'top', ...words], { stdio: 'inherit' });
+      process.exitCode = signal === undefined && error === undefined ? exitCode : 1;
     });
   program
     .command('report')

@@ -1,5 +1,4 @@
-import { spawn } from 'node:child_process';
-import { failureOf, runNow } from '../../src/control/program/run-to-end';
+import { failureOf, runNow, shellStatus, startProgram } from '../../src/control/program/run-to-end';
 
 test('runNow gives the exit code and both outputs, and no input', () => {
   const ended = runNow(['sh', '-c', 'cat; echo out; echo err >&2; exit 3']);
@@ -18,5 +17,10 @@ test.each([
   ['sh', 'kill -9 $$', 'it was ended by SIGKILL'],
   ['/no/such/program', '', 'it could not be started (spawn /no/such/program ENOENT)'],
 ])('failureOf %s -c "%s"', async (program, script, wanted) => {
-  expect(await failureOf(spawn(program, ['-c', script]), 'it')).toBe(wanted);
+  expect(await failureOf(startProgram([program, '-c', script], {}), 'it')).toBe(wanted);
+});
+
+test('shellStatus is the exit code, or 128 plus the signal', async () => {
+  const exits = ['exit 0', 'exit 3', 'kill $$'].map((script) => startProgram(['sh', '-c', script], {}).ended);
+  expect((await Promise.all(exits)).map(shellStatus)).toEqual([0, 3, 143]);
 });

@@ -1,7 +1,7 @@
 // Starts drbdd for the first request that needs it, as `modprobe drbd` is started by the real tools.
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { startDetached } from '../program/run-to-end';
 import { ControlError } from './control-error';
 import { errorMessage } from '../program/system-error';
 import { ensureRunDirectory, logFilePath, type Environment } from './run-directory';
@@ -22,15 +22,6 @@ export function daemonCommand(env: Environment): readonly [program: string, ...a
   const launcher = ownDaemon();
   if (launcher !== undefined) return [process.execPath, launcher];
   throw new ControlError('start-failed', 'Cannot find the daemon drbdd; set UDRBD_DRBDD to its path.');
-}
-
-/** Highest descriptor this process has inherited or opened. */
-function highestDescriptor(): number {
-  try {
-    return Math.max(2, ...fs.readdirSync('/proc/self/fd').map(Number));
-  } catch {
-    return 2;
-  }
 }
 
 /**
@@ -83,33 +74,15 @@ export function startInBackground(
   return { ended: () => end() };
 }
 
-/**
- * Starts the daemon in a session of its own with no descriptor of ours: neither a pipe that somebody waits on nor
- * a lock that a script holds lives on in it. Its words go to the log in the run directory.
- */
 function startProcess(what: BackgroundProgram, directory: string, env: Environment): StartedDaemon {
   ensureRunDirectory(directory);
-  const [program, ...args] = what.command();
-  const log = fs.openSync(what.log, 'a', 0o600);
-  const others = Array<'ignore'>(Math.max(0, highestDescriptor() - 2)).fill('ignore');
   let end: string | undefined;
-  try {
-    const child = spawn(program, args, {
-      cwd: '/',
-      detached: true,
-      stdio: ['ignore', log, log, ...others],
-      env: daemonEnvironment(env, directory),
-    });
-    child.on('error', (error) => (end = errorMessage(error)));
-    child.on('exit', (code, signal) => {
-      // Another daemon was faster: it will answer.
-      if (code !== 0 && code !== ANOTHER_SERVES)
-        end = signal === null ? `exit code ${code}` : `signal ${signal}`;
-    });
-    child.unref();
-  } finally {
-    fs.closeSync(log);
-  }
+  const exit = startDetached(what.command(), what.log, daemonEnvironment(env, directory));
+  void exit.then(({ code, signal, error }) => {
+    // Another daemon was faster: it will answer.
+    if (code !== 0 && code !== ANOTHER_SERVES)
+      end = error?.message ?? (signal === undefined ? `exit code ${code}` : `signal ${signal}`);
+  });
   return { ended: () => end };
 }
 

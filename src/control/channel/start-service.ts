@@ -2,8 +2,8 @@
  * Where systemd looks after this host's own daemon, commands have it started as that service: it is not in the session of
  * whoever typed the first command then, is ended in order at a shutdown, and two never start at a time.
  */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
+import { startProgram } from '../program/run-to-end';
 import { type Environment } from './run-directory';
 
 /** As the unit has it. */
@@ -26,11 +26,7 @@ export function isServiceOfSystemd(directory: string, env: Environment): boolean
 
 /** Calls `onRefused` if there is no such unit, or it does not start. */
 export function startService(unit: string, onRefused: () => void): void {
-  const child = spawn('systemctl', ['start', unit], { stdio: 'ignore', timeout: PATIENCE, cwd: '/' });
-  // One of the two comes.
-  child.on('error', onRefused);
-  child.on('exit', (code) => {
-    if (code !== 0) onRefused();
-  });
+  const child = startProgram(['systemctl', 'start', unit], { stdio: 'ignore', timeout: PATIENCE, cwd: '/' });
+  void child.ended.then(({ code }) => code !== 0 && onRefused());
   child.unref();
 }

@@ -1,7 +1,6 @@
 /** In the supervisor: each file system is frozen by a shell of its own, which thaws it when its input ends, so also if we die. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { failureOf } from '../../control/program/run-to-end';
+import { failureOf, startProgram } from '../../control/program/run-to-end';
 import { type Holder } from './holders';
 import { type KernelDevice } from './kernel-device';
 import { PROGRAM_ENVIRONMENT } from './run-program';
@@ -42,7 +41,7 @@ class Freeze {
   private readonly thawNow: () => void;
 
   constructor(folder: number) {
-    const shell = spawn('/bin/sh', ['-c', SCRIPT], {
+    const shell = startProgram(['/bin/sh', '-c', SCRIPT], {
       stdio: ['pipe', 'pipe', 'pipe', folder],
       env: PROGRAM_ENVIRONMENT,
       cwd: '/',

@@ -1,8 +1,8 @@
 /** Helper programs, as the kernel's usermode helper runs them (engine.md 13.1). */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { startProgram } from '../../control/program/run-to-end';
 import { ConfiguredHandlers } from './configured-handlers';
 
 /** Programs started and not yet at an end. More only wait for each other's processor time. */
@@ -63,9 +63,6 @@ function searchPath(searched: string | undefined, own: OwnHelper | undefined): s
   return (folders.includes(node) ? folders : [...folders, node]).join(':');
 }
 
-const signalNumber = (name: string): number =>
-  Object.entries(os.constants.signals).find(([signal]) => signal === name)?.[1] ?? 9;
-
 /** The exit code, and the status as of wait(2). */
 export type HandlerEnd = readonly [exitCode: number, rawStatus: number];
 
@@ -95,7 +92,7 @@ export class HandlerPrograms {
     if (!this.hasHandler(own, command, resourceName)) return [0, 0];
     const argv = [...(own === undefined ? [] : [process.execPath]), program, command, resourceName];
     const env = { ...environment, PATH: searchPath(environment['PATH'], own), ...own?.environment };
-    return new Promise((resolve) => this.inTurn((ended) => resolve(runToEnd(argv, env).finally(ended))));
+    return new Promise((resolve) => this.inTurn((ended) => resolve(runHandler(argv, env).finally(ended))));
   }
 
   /** Calls `start` when few enough are at work; it calls back at the end. */
@@ -119,11 +116,12 @@ export class HandlerPrograms {
 }
 
 /** A program that cannot be started raises no objection. */
-const runToEnd = ([program = '', ...words]: readonly string[], env: NodeJS.ProcessEnv): Promise<HandlerEnd> =>
-  new Promise<HandlerEnd>((resolve, reject) =>
-    spawn(program, words, { cwd: '/', env, stdio: ['ignore', 'ignore', 'inherit'] })
-      .on('error', reject)
-      .on('exit', (code, signal) =>
-        resolve(signal === null ? [code ?? 0, (code ?? 0) << 8] : [0, signalNumber(signal)]),
-      ),
-  ).catch(() => [0, 0] as const);
+async function runHandler(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<HandlerEnd> {
+  try {
+    const child = startProgram(argv, { cwd: '/', env, stdio: ['ignore', 'ignore', 'inherit'] });
+    const { code = 0, signal } = await child.ended;
+    return [code, signal === undefined ? code << 8 : (os.constants.signals[signal] ?? 9)];
+  } catch {
+    return [0, 0];
+  }
+}

@@ -2,15 +2,15 @@
  * The process that does the commands of a host which is asked often (docs/internals/resident.md). It is the supervisor's child, started
  * between two commands, and ends with the supervisor, or when nobody has needed it for a while.
  */
-import { type ChildProcess, spawn } from 'node:child_process';
 import path from 'node:path';
+import { type Started, startProgram } from '../../control/program/run-to-end';
 
 /** So many commands within so many milliseconds spare more than the start takes. */
 const COMMANDS = 5;
 const WITHIN_MS = 60_000;
 
 export class ResidentTools {
-  private child: ChildProcess | undefined;
+  private child: Started | undefined;
   private useless = false;
   /** When the last commands ended. */
   private recent: number[] = [];
@@ -36,17 +36,16 @@ export class ResidentTools {
     const starter = path.join(path.dirname(this.launcher), 'start.cjs');
     const words = [starter, 'drbdadm-resident', this.launcher, path.join(this.runDirectory, 'resident')];
     // It holds the other end of the pipe: however the daemon ends, it knows.
-    const child = spawn(process.execPath, words, {
+    const child = startProgram([process.execPath, ...words], {
       cwd: '/',
       stdio: ['pipe', 'ignore', 'inherit'],
       env,
     });
     this.child = child;
-    child.on('error', () => (this.useless = true));
-    // Its status is 0, or null after a signal, unless it cannot do its work here or nobody may use it.
-    child.on('exit', (status) => {
+    // It exits with 0, or by a signal, unless it cannot do its work here or nobody may use it.
+    void child.ended.then(({ code = 0, error }) => {
       this.child = undefined;
-      this.useless = (status ?? 0) !== 0;
+      this.useless = code !== 0 || error !== undefined;
     });
     child.unref();
   }

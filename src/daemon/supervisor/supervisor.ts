@@ -1,10 +1,10 @@
 /** The supervisor of a host: it holds what must outlive a crash of the worker, starts the next worker, and does the worker's errands. */
-import { type ChildProcess, spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { noteBroughtBack } from '../../control/channel/brought-back';
 import { lockNow } from '../../control/channel/file-lock';
 import { decodeSupervisorMessage } from '../../control/channel/job-codec';
 import { noRestartFile, supervisorSocketPath } from '../../control/channel/run-directory';
+import { type Started, startProgram } from '../../control/program/run-to-end';
 import { errorMessage } from '../../control/program/system-error';
 import { closeOnExec, memoryFile, readMemoryFile, replaceProgram } from '../../system/descriptors';
 import { acceptForMessages, listenForMessages } from '../../system/message-socket';
@@ -38,7 +38,7 @@ export class Supervisor {
   private settings: WorkerSettings | undefined;
   private services: Readonly<Record<string, unknown>> = {};
   /** A worker that was started here and has not reported yet. */
-  private starting: ChildProcess | undefined;
+  private starting: Started | undefined;
   private lastStart = -Infinity;
   /** Set from the end of a worker until another one serves: workers that die while they start do not extend it. */
   private deadline: number | undefined;
@@ -164,23 +164,22 @@ export class Supervisor {
     }
   }
 
-  private startWorker([program = '', ...words]: readonly string[], environment: NodeJS.ProcessEnv): void {
+  private startWorker(command: readonly string[], environment: NodeJS.ProcessEnv): void {
     if (!fs.existsSync(supervisorSocketPath(this.directory))) this.listening = this.listen();
     const place = PLACE.flatMap((name) => this.kept.descriptor(name) ?? []);
     this.lastStart = performance.now();
-    const child = spawn(program, words, {
+    const child = startProgram(command, {
       detached: true,
       stdio: ['ignore', 'inherit', 'inherit', ...place],
       env: { ...environment, [STARTED_BY_SUPERVISOR]: place.map((_, index) => 3 + index).join() },
     });
     this.starting = child;
-    const onEnd = (status: number | null): void => {
+    void child.ended.then(({ code = 1 }) => {
       if (this.starting !== child) return;
       this.starting = undefined;
-      if (this.settings === undefined) this.exit(status ?? 1);
+      if (this.settings === undefined) this.exit(code);
       else this.onWorkerGone();
-    };
-    child.on('error', () => onEnd(1)).on('exit', onEnd);
+    });
   }
 
   /** A service manager or a container tells the process that it has started. Any other sender tells the worker, too. */

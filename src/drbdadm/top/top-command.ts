@@ -1,7 +1,7 @@
 /** `drbdadm top`: a live overview in a terminal, of this host or of all hosts of a lab. */
-import { spawnSync } from 'node:child_process';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { ControlError } from '../../control/channel/control-error';
+import { runNow } from '../../control/program/run-to-end';
 import { HostQuestions, type LocalHost } from '../why/ask-host';
 import { explainRunning } from '../why/why-command';
 import { type WatchedHost } from './lab-hosts';
@@ -40,7 +40,7 @@ class Watcher {
 function runThere(host: WatchedHost, command: string, screen: Screen): void {
   screen.suspend();
   process.stdout.write(`$ ${command}\n`);
-  spawnSync('/bin/sh', ['-c', `${command}\nprintf '\\nEnter: go back '\nread -r _`], {
+  runNow(['/bin/sh', '-c', `${command}\nprintf '\\nEnter: go back '\nread -r _`], {
     stdio: 'inherit',
     env: host.env,
   });

@@ -1,10 +1,8 @@
 /** Runs the program of a container that is not ours, and beside it what the node's daemon cannot do from outside. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import os from 'node:os';
 import path from 'node:path';
 import { runDirectoryPath } from '../../control/channel/run-directory';
-import { errorMessage } from '../../control/program/system-error';
+import { shellStatus, startProgram } from '../../control/program/run-to-end';
 import { serveHandlers } from '../../daemon/handlers/container-handlers';
 import { HandlerPrograms, ownHelper } from '../../daemon/handlers/handler-programs';
 import { isModuleLoaded, say } from '../node-facts';
@@ -31,12 +29,17 @@ function whyBlind(directory: string, { module }: Options): string | undefined {
 function keepResident(directory: string): void {
   const [starter, launcher] = [`${OWN_ROOT}/bin/start.cjs`, `${OWN_ROOT}/bin/drbdadm`];
   const words = [starter, 'drbdadm-resident', launcher, path.join(OWN_ROOT, 'resident'), directory];
-  spawn(process.execPath, words, { cwd: '/', stdio: ['pipe', 'ignore', 'inherit'] })
-    .on('error', (error) => say(`No resident process: ${errorMessage(error)}`))
-    .on('exit', () => setTimeout(() => keepResident(directory), RESIDENT_AGAIN));
+  const child = startProgram([process.execPath, ...words], {
+    cwd: '/',
+    stdio: ['pipe', 'ignore', 'inherit'],
+  });
+  void child.ended.then(({ error }) => {
+    if (error === undefined) setTimeout(() => keepResident(directory), RESIDENT_AGAIN);
+    else say(`No resident process: ${error.message}`);
+  });
 }
 
-export function attend([program = '', ...words]: readonly string[], options: Options): Promise<never> {
+export function attend(command: readonly string[], options: Options): Promise<never> {
   const directory = runDirectoryPath(process.env);
   const reason = whyBlind(directory, options);
   if (reason !== undefined) throw new Error(reason);
@@ -44,13 +47,13 @@ export function attend([program = '', ...words]: readonly string[], options: Opt
   if (options.configures === true && options.module !== true && own !== undefined)
     serveHandlers(own, new HandlerPrograms(own));
   if (options.module !== true && process.env.UDRBD_RESIDENT !== 'no') keepResident(directory);
-  const child = spawn(program, words, { stdio: 'inherit' });
+  const child = startProgram(command, { stdio: 'inherit' });
   process.on('SIGTERM', () => child.kill()).on('SIGINT', () => child.kill('SIGINT'));
-  child.on('exit', (code, signal) =>
-    process.exit(signal === null ? code : 128 + os.constants.signals[signal]),
-  );
   return new Promise((_, reject) => {
-    child.on('error', (error) => reject(new Error(`Cannot run ${program}: ${errorMessage(error)}`)));
+    void child.ended.then((exit) => {
+      if (exit.error === undefined) process.exit(shellStatus(exit));
+      reject(new Error(`Cannot run ${command[0]}: ${exit.error.message}`));
+    });
     setInterval(() => {
       const found = whyBlind(directory, options);
       if (found === undefined) return;

@@ -1,7 +1,6 @@
 /** File systems are frozen by a shell of their own, which thaws them whatever becomes of this process. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { failureOf } from '../../control/program/run-to-end';
+import { failureOf, startProgram } from '../../control/program/run-to-end';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { fileSystemsOn, type OpenedMount, usersText } from './mounts';
@@ -49,7 +48,7 @@ export async function whileFrozen<Result>(
   work: () => Promise<Result>,
 ): Promise<Result> {
   if (mount === undefined) return work();
-  const shell = spawn('/bin/sh', ['-c', SCRIPT], {
+  const shell = startProgram(['/bin/sh', '-c', SCRIPT], {
     detached: true,
     stdio: ['pipe', 'pipe', 'pipe', mount.fd],
   });

@@ -1,28 +1,16 @@
 /** A shell in a session of its own that cleans up when this process fails or dies, even by SIGKILL: it sees its input end. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { exitOf } from '../../control/program/run-to-end';
+import { type Started, startProgram } from '../../control/program/run-to-end';
 
 export class Guardian {
-  private readonly shell: ChildProcess;
-  private readonly ended: Promise<unknown>;
+  private readonly shell: Started;
 
   /** `script` gets `values` as $1 and so on. The descriptor `held` stays open until `letGo`, or as long as the shell lives. */
   constructor(script: string, values: readonly string[], held?: number) {
-    this.shell = spawn(
-      '/bin/sh',
-      [
-        '-c',
-        `trap '' HUP INT TERM; while read -r word; do [ "$word" ] || exit; exec 3>&-; done; ${script}`,
-        'udrbd',
-        ...values,
-      ],
-      {
-        stdio: ['pipe', 'ignore', 'ignore', held ?? 'ignore'],
-        detached: true,
-      },
-    );
-    this.ended = exitOf(this.shell);
-    this.shell.stdin?.on('error', () => undefined);
+    const waiting = `trap '' HUP INT TERM; while read -r word; do [ "$word" ] || exit; exec 3>&-; done`;
+    this.shell = startProgram(['/bin/sh', '-c', `${waiting}; ${script}`, 'udrbd', ...values], {
+      stdio: ['pipe', 'ignore', 'ignore', held ?? 'ignore'],
+      detached: true,
+    });
   }
 
   letGo(): void {
@@ -30,10 +18,10 @@ export class Guardian {
   }
   async dismiss(): Promise<void> {
     this.shell.stdin?.end('\n');
-    await this.ended;
+    await this.shell.ended;
   }
   async cleanUp(): Promise<void> {
     this.shell.stdin?.end();
-    await this.ended;
+    await this.shell.ended;
   }
 }

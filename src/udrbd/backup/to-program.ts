@@ -1,6 +1,5 @@
 /** A backup that a program reads from the NBD exports, in any order and as often as it likes. */
-import { type ChildProcess, spawn } from 'node:child_process';
-import { exitOf } from '../../control/program/run-to-end';
+import { exitOf, type Started, startProgram } from '../../control/program/run-to-end';
 import {
   dirtyBitmap,
   type ImageFacts,
@@ -43,7 +42,7 @@ export class ToProgram implements Destination {
   readonly name: string;
   private readonly words: readonly string[];
   private readonly variables: Record<string, string> = {};
-  private running: { readonly child: ChildProcess; readonly exit: Promise<unknown> } | undefined;
+  private running: Started | undefined;
 
   constructor(
     private readonly subject: Subject,
@@ -92,13 +91,11 @@ export class ToProgram implements Destination {
 
   async read({ images }: Moment): Promise<void> {
     for (const image of images) this.offerChanges(image);
-    const child = spawn(this.name, this.words, {
+    this.running = startProgram([this.name, ...this.words], {
       stdio: 'inherit',
       env: { ...process.env, ...this.variables },
     });
-    const exit = exitOf(child);
-    this.running = { child, exit };
-    const problem = await exit;
+    const problem = await exitOf(this.running);
     if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
     if (this.options.unchecked !== true) for (const image of images) await this.checkRead(image);
   }
@@ -108,9 +105,9 @@ export class ToProgram implements Destination {
   async abort(): Promise<string> {
     const { running } = this;
     if (running === undefined) return `${this.name} was not run`;
-    running.child.kill();
-    const timer = setTimeout(() => running.child.kill('SIGKILL'), PATIENCE);
-    await running.exit;
+    running.kill();
+    const timer = setTimeout(() => running.kill('SIGKILL'), PATIENCE);
+    await running.ended;
     clearTimeout(timer);
     return `Discard what ${this.name} has written`;
   }

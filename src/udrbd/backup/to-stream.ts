@@ -1,8 +1,7 @@
 /** A backup as one stream of bytes: on standard output, or on the standard input of a program. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import net from 'node:net';
-import { exitOf } from '../../control/program/run-to-end';
+import { exitOf, startProgram } from '../../control/program/run-to-end';
 import { errorCode, errorText } from '../../control/program/system-error';
 import { isTerminal } from '../../control/program/terminal';
 import { openPipe } from '../../system/descriptors';
@@ -174,10 +173,7 @@ export class ToPipe implements Destination {
   }
   async read(moment: Moment): Promise<void> {
     const { reading, writing } = openPipe();
-    const child = spawn(this.name, this.command.slice(1), {
-      stdio: [reading, 'inherit', 'inherit'],
-      detached: true,
-    });
+    const child = startProgram(this.command, { stdio: [reading, 'inherit', 'inherit'], detached: true });
     fs.closeSync(reading);
     const exit = exitOf(child);
     const early = exit.then((problem) => {

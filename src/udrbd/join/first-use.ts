@@ -3,12 +3,12 @@
  * leader takes them, under a lock, since two nodes that each created the first UUID would have unrelated data. Nodes
  * join in any order: if the leader is not the last, it leaves a process behind that waits for the others.
  */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { lockNow } from '../../control/channel/file-lock';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
+import { startDetached } from '../../control/program/run-to-end';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -93,15 +93,9 @@ export async function beginUse(joining: Joining, patience: number): Promise<bool
 
 /** It ends when it is done, or when the resource is taken down. */
 export function beginUseInBackground({ cluster: { name }, me }: Joining): void {
-  const log = fs.openSync(backgroundLog(name), 'a', 0o600);
-  const words = [
-    path.join(programDirectory(), 'udrbd'),
-    'join',
-    '--background',
-    '--data-on',
-    me.name,
-    installedFile(name),
-  ];
-  spawn(process.execPath, words, { detached: true, cwd: '/', stdio: ['ignore', log, log] }).unref();
-  fs.closeSync(log);
+  const udrbd = [process.execPath, path.join(programDirectory(), 'udrbd')];
+  const words = ['join', '--background', '--data-on', me.name, installedFile(name)];
+  void startDetached([...udrbd, ...words], backgroundLog(name)).then(({ error }) => {
+    if (error !== undefined) throw error;
+  });
 }

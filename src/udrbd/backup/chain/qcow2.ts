@@ -1,9 +1,8 @@
 /** qemu-img and qemu-nbd do all that touches a qcow2 file. */
-import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { failureOf, runNow } from '../../../control/program/run-to-end';
+import { failureOf, runNow, startProgram } from '../../../control/program/run-to-end';
 import { isInstalled } from '../../join/programs';
 import { pause } from '../../join/resource-state';
 import { SetupError } from '../../setup-error';
@@ -67,7 +66,7 @@ export class ServedImage {
       '--allocation-depth',
       ...(access === 'read' ? ['--read-only'] : ['--discard=unmap', '--cache=unsafe']),
     ];
-    const child = spawn('qemu-nbd', [...options, '-k', socket, path.resolve(file)], {
+    const child = startProgram(['qemu-nbd', ...options, '-k', socket, path.resolve(file)], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     const ended = failureOf(child, 'qemu-nbd');
