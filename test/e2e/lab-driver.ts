@@ -8,8 +8,8 @@ import { NbdClient } from '../../src/lab/nbd-client';
 import { type Answer, ask } from '../../src/lab/run-on-host';
 import { until } from '../until';
 
-/** A host's name, or its index. */
-export type Host = string | number;
+/** A host, its name, or its index. */
+export type Host = LabHost | string | number;
 
 export const block = (fill: number): Buffer => Buffer.alloc(4096, fill);
 
@@ -38,6 +38,7 @@ export abstract class LabDriver {
     return this.known;
   }
   host(host: Host): LabHost {
+    if (typeof host === 'object') return host;
     const found = this.lab.hosts.find(({ name }, index) => host === name || host === index);
     if (found === undefined) throw new Error(`no host ${host}`);
     return found;
@@ -101,7 +102,7 @@ export abstract class LabDriver {
       .join('');
   }
   untilLogged(host: Host, what: RegExp): Promise<void> {
-    return until(`${host} logs ${what}`, () => what.test(this.log(host)));
+    return until(`${this.host(host).name} logs ${what}`, () => what.test(this.log(host)));
   }
 }
 

@@ -15,7 +15,6 @@ export const BLOCK = 4096;
 export const BLOCKS = 600;
 /** Every byte of a damaged sector. No application writes it. */
 export const ROT = 0xee;
-const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo'];
 
 const blocksOf = (offset: number, length: number): number[] => {
   const first = Math.floor(offset / BLOCK);
@@ -113,11 +112,8 @@ export class RottingHost extends TestHost {
   /** Of data, not of meta-data. */
   onWrite: (offset: number, data: Uint8Array) => void = () => undefined;
 
-  constructor(
-    private readonly ownWorld: World,
-    nodeId: number,
-  ) {
-    super(ownWorld, NAMES[nodeId] ?? '', nodeId, `10.0.0.${nodeId + 1}`, 4, BLOCK, BLOCKS * 8);
+  constructor(world: World, nodeId: number) {
+    super(world, nodeId, { slots: 4, sectors: BLOCKS * 8 });
     const { machine } = this;
     const start = machine.start.bind(machine);
     machine.start = () => {
@@ -159,7 +155,7 @@ export class RottingHost extends TestHost {
   /** To its end. */
   scrub(wishes: Partial<ScrubOrder> = {}): ScrubRun {
     const run = new ScrubRun(this, wishes);
-    this.ownWorld.runUntil(() => run.end !== undefined, 300_000, 5);
+    this.world.runUntil(() => run.end !== undefined, 300_000, 5);
     return run;
   }
 }

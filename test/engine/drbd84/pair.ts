@@ -8,8 +8,8 @@ export const block = (fill: number): Uint8Array => new Uint8Array(4096).fill(fil
 
 export class Pair {
   readonly world = new World(1);
-  readonly ours = new TestHost(this.world, 'alpha', 0, '10.0.0.1', 1);
-  readonly old = new TestHost(this.world, 'bravo', 1, '10.0.0.2', 1);
+  readonly ours = new TestHost(this.world, 0, { slots: 1 });
+  readonly old = new TestHost(this.world, 1, { slots: 1 });
 
   constructor(protocol = 101) {
     this.old.protocolMax = protocol;

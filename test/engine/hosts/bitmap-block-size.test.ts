@@ -12,8 +12,8 @@ test.each([
   'what was written without the peer comes over when both were killed: %i and %i bytes a bit',
   (ours, theirs) => {
     const world = new World(1);
-    const a = new TestHost(world, 'alpha', 0, '10.0.0.1', 3, ours);
-    const b = new TestHost(world, 'bravo', 1, '10.0.0.2', 3, theirs);
+    const a = new TestHost(world, 0, { bitmapBlockSize: ours });
+    const b = new TestHost(world, 1, { bitmapBlockSize: theirs });
     const up = (): void => {
       for (const host of [a, b]) host.start();
       a.up([b]);

@@ -1,7 +1,7 @@
 /** Hosts of one generation that hold different data, as their marks tell: they come together, and know it in the end. */
 import { World } from '../../../src/simulation/world/world';
 import { DISK } from './grown-disks';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost, waitInSync } from './two-hosts';
 import { outOfSyncBits } from '../../../src/engine/model/meta-data';
 import { sendUuids } from '../../../src/engine/send/announce';
 import { reconcile } from '../../../src/engine/reconcile/reconcile';
@@ -12,17 +12,10 @@ const DIFFERS = 64;
 /** Their Primary is demoted again. */
 function inSync(seed: number, count: number): { world: World; all: TestHost[] } {
   const world = new World(seed);
-  const all = Array.from(
-    { length: count },
-    (_, id) => new TestHost(world, `host${id}`, id, `10.0.0.${id + 1}`),
-  );
-  for (const host of all) host.start();
-  for (const host of all) host.up(all.filter((other) => other !== host));
-  world.run(15_000);
+  const all = Array.from({ length: count }, (_, id) => new TestHost(world, id, { name: `host${id}` }));
+  startAll(all);
   all[0]?.primary(true);
-  const settled = (): boolean =>
-    all.every((host) => all.every((other) => other === host || host.inSyncWith(other)));
-  expect(world.runUntil(settled, 60_000)).toBe(true);
+  waitInSync(world, all, 60_000);
   all[0]?.secondary();
   world.run(2000);
   return { world, all };

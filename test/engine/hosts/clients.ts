@@ -17,11 +17,7 @@ export function upClient(
 ): void {
   client.must({ command: 'new-resource', ...r0, nodeId: client.nodeId, options: resource });
   client.must({ command: 'new-minor', ...r0, minor: 0, volume: 0, options: { diskless: true } });
-  for (const { name, nodeId: peerNodeId, address } of servers) {
-    client.must({ command: 'new-peer', ...r0, peerNodeId, options: { _name: name, ...net } });
-    const local = { family: 'ipv4', host: client.address, port: 7788 } as const;
-    client.must({ command: 'new-path', ...r0, peerNodeId, local, remote: { ...local, host: address } });
-  }
+  for (const server of servers) client.addPeer(server, net);
   for (const server of servers) client.connect(server);
 }
 /** A cable that works, or lets nothing through in both directions. */

@@ -4,32 +4,20 @@ import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
 import { peerOf } from './inside';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost, UnattachedHost, waitInSync } from './two-hosts';
 import { Errno } from '../../../src/engine/ports';
 
-class Client extends TestHost {
-  override attach(): void {
-    // It has no disk.
-  }
-}
 const bytes = new Uint8Array(4096).fill(5);
 
 function withClient(seed: number, resource: object): { world: World; a: TestHost; b: TestHost; c: TestHost } {
   const world = new World(seed);
-  const a = new TestHost(world, 'alpha', 0, '10.0.0.1');
-  const b = new TestHost(world, 'bravo', 1, '10.0.0.2');
-  const c = new Client(world, 'charlie', 2, '10.0.0.3');
+  const a = new TestHost(world, 0);
+  const b = new TestHost(world, 1);
+  const c = new UnattachedHost(world, 2);
   const hosts = [a, b, c];
-  for (const host of hosts) host.start();
-  for (const host of hosts)
-    host.up(
-      hosts.filter((other) => other !== host),
-      {},
-      resource,
-    );
-  world.run(15_000);
+  startAll(hosts, {}, resource);
   a.primary(true);
-  if (!world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000)) throw new Error('not in sync');
+  waitInSync(world, [a, b], 60_000);
   a.secondary();
   world.run(1000);
   c.primary();

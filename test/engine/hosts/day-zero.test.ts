@@ -4,7 +4,7 @@ import { DeviceFlag } from '../../../src/metadata/superblock-flags';
 import { applyActivityLog, layoutFor, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';
 import { contentsOf, placeOf } from './grown-disks';
-import { type TestHost, twoHosts } from './two-hosts';
+import { type TestHost, twoHosts, upAll, waitInSync } from './two-hosts';
 
 const bytes = new Uint8Array(4096).fill(9);
 const toB = { resource: 'r0', peerNodeId: 1 } as const;
@@ -15,11 +15,9 @@ function allowBitmap(host: TestHost, bitmap: boolean): void {
 /** Two hosts with the same data, which is that of day 0, and nothing synced. */
 function sameData(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoHosts(seed);
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
+  upAll([a, b]);
   a.must({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
-  if (!world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 10_000)) throw new Error('not in sync');
+  waitInSync(world, [a, b], 10_000);
   return { world, a, b };
 }
 function up(b: TestHost, a: TestHost): void {
@@ -51,13 +49,7 @@ test('so does one that was forgotten, if nobody else took the last slot', () => 
   a.primary();
   const file = a.open(true);
   for (const block of [3, 70]) expect(a.write(file, block * 4096, bytes)).toBe(0);
-  a.must({ command: 'new-peer', ...toB, options: { _name: b.name } });
-  a.must({
-    command: 'new-path',
-    ...toB,
-    local: { family: 'ipv4', host: a.address, port: 7788 },
-    remote: { family: 'ipv4', host: b.address, port: 7788 },
-  });
+  a.addPeer(b);
   a.connect(b);
   up(b, a);
   expect(world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000)).toBe(true);

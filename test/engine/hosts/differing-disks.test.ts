@@ -12,7 +12,7 @@ function oneSmall(seed: number) {
   const world = new World(seed);
   const make = (place: number): TestHost => {
     const id = (place + seed) % 3;
-    const host = new TestHost(world, `node${id}`, id, `10.0.0.${id + 1}`);
+    const host = new TestHost(world, id, { name: `node${id}` });
     if (place > 0) grow([host], 4 * MIB);
     createMetadata(placeOf(host), 3, 4096);
     host.start();

@@ -1,8 +1,8 @@
 /** The flush before the end of a resync (wire-protocol.md 10.7). */
 import { ReplicationState } from '../../../src/control/contract/states';
 import { type Packet } from '../../../src/wire/packets';
-import { World } from '../../../src/simulation/world/world';
-import { TestHost } from './two-hosts';
+import { type World } from '../../../src/simulation/world/world';
+import { type TestHost, threeInSync } from './two-hosts';
 
 interface Sent {
   readonly from: string;
@@ -10,20 +10,9 @@ interface Sent {
   readonly packet: Packet;
 }
 
-function threeInSync(seed: number): { world: World; hosts: [TestHost, TestHost, TestHost]; sent: Sent[] } {
-  const world = new World(seed);
-  const hosts: [TestHost, TestHost, TestHost] = [
-    new TestHost(world, 'alpha', 0, '10.0.0.1'),
-    new TestHost(world, 'bravo', 1, '10.0.0.2'),
-    new TestHost(world, 'charlie', 2, '10.0.0.3'),
-  ];
-  for (const host of hosts) host.start();
-  for (const host of hosts) host.up(hosts.filter((other) => other !== host));
-  world.run(15_000);
-  hosts[0].primary(true);
-  const all = (): boolean =>
-    hosts.every((host) => hosts.every((other) => other === host || host.inSyncWith(other)));
-  if (!world.runUntil(all, 120_000)) throw new Error(hosts.map((host) => host.kernelLog()).join('\n---\n'));
+function threeWatched(seed: number): { world: World; hosts: [TestHost, TestHost, TestHost]; sent: Sent[] } {
+  const { world, a, b, c } = threeInSync(seed);
+  const hosts: [TestHost, TestHost, TestHost] = [a, b, c];
   const sent: Sent[] = [];
   for (const host of hosts)
     for (const { link, name } of host.engine.resources.get('r0')?.connections ?? []) {
@@ -43,7 +32,7 @@ function isolate(host: TestHost, command: 'disconnect' | 'connect', peers: reado
 }
 
 test('the target asks the Primary, which answers and lets its peer answer', () => {
-  const { world, hosts, sent } = threeInSync(1);
+  const { world, hosts, sent } = threeWatched(1);
   const [a, b, c] = hosts;
   const file = a.open(true);
   isolate(c, 'disconnect', [a, b]);
@@ -70,7 +59,7 @@ test('the target asks the Primary, which answers and lets its peer answer', () =
 });
 
 test('the resync does not end while writes that began before it are under way', () => {
-  const { world, hosts } = threeInSync(2);
+  const { world, hosts } = threeWatched(2);
   const [a, b, c] = hosts;
   const file = a.open(true);
   isolate(c, 'disconnect', [a, b]);

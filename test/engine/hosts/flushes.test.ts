@@ -13,17 +13,11 @@ import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { seeds } from '../../depth';
 import { placeOf } from './grown-disks';
-import { TestHost, twoInSync } from './two-hosts';
+import { allInSync, startAll, TestHost, twoInSync, UnattachedHost } from './two-hosts';
 
 const DISK = '/dev/sda';
 const block = (value: number): Uint8Array => new Uint8Array(4096).fill(value);
 
-/** A host without a disk. */
-class Client extends TestHost {
-  override attach(): void {
-    // It has none.
-  }
-}
 interface Hosts {
   readonly world: World;
   readonly servers: readonly TestHost[];
@@ -34,24 +28,15 @@ function withClient(seed: number, count: number, net: object = {}, resource: obj
   const world = new World(seed);
   const servers = Array.from(
     { length: count },
-    (_, nodeId) => new TestHost(world, `server${nodeId}`, nodeId, `10.0.0.${nodeId + 1}`),
+    (_, nodeId) => new TestHost(world, nodeId, { name: `server${nodeId}` }),
   );
-  const client = new Client(world, 'client', count, `10.0.0.${count + 1}`);
+  const client = new UnattachedHost(world, count, { name: 'client' });
   const all = [...servers, client];
-  for (const host of all) host.start();
-  for (const host of all)
-    host.up(
-      all.filter((other) => other !== host),
-      net,
-      resource,
-    );
-  world.run(15_000);
+  startAll(all, net, resource);
   const [first] = servers;
   if (first === undefined) throw new Error('no server');
   first.primary(true);
-  const inSync = (): boolean =>
-    servers.every((one) => one.disk === DiskState.UpToDate) &&
-    servers.every((one) => servers.every((two) => one === two || one.inSyncWith(two)));
+  const inSync = (): boolean => servers.every((one) => one.disk === DiskState.UpToDate) && allInSync(servers);
   if (!world.runUntil(inSync, 60_000)) throw new Error('not in sync');
   first.secondary();
   world.run(1000);

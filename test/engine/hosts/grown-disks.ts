@@ -2,7 +2,7 @@ import { type Resize } from '../../../src/control/contract/requests';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { followLastKnownSize, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';
-import { twoHosts, type TestHost } from './two-hosts';
+import { type TestHost, twoInSync, waitInSync } from './two-hosts';
 
 /** Two hosts in sync with data on them, whose disks then grow (engine.md 9.9). */
 export const DISK = '/dev/sda';
@@ -30,13 +30,7 @@ export function pattern(seed: number): Uint8Array {
 }
 
 export function inSync(seed: number): { world: World; a: TestHost; b: TestHost } {
-  const { world, a, b } = twoHosts(seed);
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
-  a.primary(true);
-  const ok = world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000);
-  if (!ok) throw new Error(`not in sync\n${a.kernelLog()}\n${b.kernelLog()}`);
+  const { world, a, b } = twoInSync(seed);
   const file = a.open(true);
   for (let at = 1; at < 8; at++) a.write(file, at * 2 * MIB, pattern(at));
   return { world, a, b };
@@ -85,13 +79,11 @@ function cutAt(step: number, bytes: number, victim: 'a' | 'b', request: Resize):
   world.run(2000);
   restart(lost, lastKnown);
   lost.up([other]);
-  const ok = world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 120_000);
-  if (!ok) throw new Error(`cut at ${step}: not in sync\n${a.kernelLog()}\n---\n${b.kernelLog()}`);
+  waitInSync(world, [a, b], 120_000);
   expect(contentsOf(a).equals(contentsOf(b))).toBe(true);
   // The operator tries again; who survived may not have looked at its disk yet.
   a.must(request);
-  if (!world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000))
-    throw new Error(`second try after ${step}`);
+  waitInSync(world, [a, b], 60_000);
   world.run(6000);
   for (const host of [a, b]) {
     expectData(host);

@@ -2,20 +2,18 @@
 import { World } from '../../../src/simulation/world/world';
 import { setLink } from './clients';
 import { grow, MIB, sizeOf } from './grown-disks';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost } from './two-hosts';
 
 test.each([5, 8])('all of them get in sync (seed %d)', (seed) => {
   const world = new World(seed);
-  const make = (id: number): TestHost => new TestHost(world, `node${id}`, id, `10.0.0.${id + 1}`);
+  const make = (id: number): TestHost => new TestHost(world, id, { name: `node${id}` });
   const [w, x, y, z] = [make(0), make(1), make(2), make(3)] as const;
   const hosts = [w, x, y, z];
   const pairs = hosts.flatMap((one) =>
     hosts.filter((other) => other !== one).map((two) => [one, two] as const),
   );
   const inSync = (): boolean => pairs.every(([one, two]) => one.inSyncWith(two));
-  for (const host of hosts) host.start();
-  for (const host of hosts) host.up(hosts.filter((other) => other !== host));
-  world.run(15_000);
+  startAll(hosts);
   y.primary(true);
   expect(world.runUntil(inSync, 120_000)).toBe(true);
   const before = sizeOf(y);

@@ -4,7 +4,7 @@ import { DiskState } from '../../../src/control/contract/states';
 import { applyActivityLog, followLastKnownSize, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { SimulatedDisk } from '../../../src/simulation/world/simulated-disk';
 import { contentsOf, DISK, grow, MIB, placeOf, resizeTo, sizeOf, SMALL } from './grown-disks';
-import { type TestHost, twoHosts } from './two-hosts';
+import { type TestHost, twoHosts, upAll } from './two-hosts';
 
 const BLOCK = 4096;
 const NINES = new Uint8Array(BLOCK).fill(9);
@@ -45,9 +45,7 @@ function send(host: TestHost, request: ControlRequest): { code?: number } {
 function equalDisks(slots = 3): ReturnType<typeof twoHosts> {
   const hosts = twoHosts(1, slots);
   const { world, a, b } = hosts;
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
+  upAll([a, b]);
   a.must({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
   world.run(3000);
   return hosts;

@@ -1,7 +1,7 @@
 /** Protocol A with three nodes: one peer is lost while the other lags by many seconds, as behind a proxy's buffer. */
 import { type Opener } from '../../../src/engine/application-io';
 import { type World } from '../../../src/simulation/world/world';
-import { type TestHost, threeInSync } from './two-hosts';
+import { allInSync, type TestHost, threeInSync } from './two-hosts';
 
 const LAG = 25_000;
 const block = (fill: number): Uint8Array => new Uint8Array(4096).fill(fill);
@@ -49,10 +49,9 @@ function restart({ a, b, c, net, resource }: Cluster, host: TestHost): void {
 
 function expectEqualWithoutFullSync({ world, a, b, c }: Cluster, since: number, written: number): void {
   const all = [a, b, c];
-  const inSync = (): boolean => all.every((one) => all.every((two) => one === two || one.inSyncWith(two)));
-  expect(world.runUntil(inSync, 10 * LAG)).toBe(true);
+  expect(world.runUntil(() => allInSync(all), 10 * LAG)).toBe(true);
   world.run(2 * LAG);
-  expect(inSync()).toBe(true);
+  expect(allInSync(all)).toBe(true);
   for (const host of all) {
     expect(Buffer.compare(host.contents(), a.contents())).toBe(0);
     expect(host.log.filter((line) => parseFloat(line) > since).join('\n')).not.toContain('[4096 bits set]');

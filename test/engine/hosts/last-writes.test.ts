@@ -9,19 +9,17 @@ import { DiskState } from '../../../src/control/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost } from './two-hosts';
 
 const isMarked = (host: TestHost): boolean | undefined => host.engine.minors.get(0)?.mayLackWrites;
 
 test('a host that lost its power under a Primary is marked when it is back, one that went down in order is not', () => {
   const world = new World(1);
-  const primary = new TestHost(world, 'alpha', 0, '10.0.0.1');
-  const crashed = new TestHost(world, 'bravo', 1, '10.0.0.2');
-  const leaving = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const primary = new TestHost(world, 0);
+  const crashed = new TestHost(world, 1);
+  const leaving = new TestHost(world, 2);
   const all = [primary, crashed, leaving];
-  for (const host of all) host.start();
-  for (const host of all) host.up(all.filter((other) => other !== host));
-  world.run(15_000);
+  startAll(all);
   primary.primary(true);
   expect(world.runUntil(() => [crashed, leaving].every((peer) => primary.inSyncWith(peer)), 60_000)).toBe(
     true,

@@ -4,17 +4,12 @@
 //   attach the node must retry. Kernel module: its UUID is not compared with the exposed UUID, so an older disk is
 //   wrongly UpToDate.
 import { DiskState } from '../../../src/control/contract/states';
-import { twoHosts } from './two-hosts';
+import { twoInSync } from './two-hosts';
 
 const bytes = new Uint8Array(4096).fill(5);
 
 test('a Primary whose disk is being let go does not take an older one for it', () => {
-  const { world, a, b } = twoHosts();
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
-  a.primary(true);
-  expect(world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000)).toBe(true);
+  const { world, a, b } = twoInSync();
   b.machine.stop('power-lost');
   const file = a.open(true);
   expect(a.write(file, 0, bytes)).toBe(0);

@@ -5,7 +5,7 @@ import { superblockOf } from '../../../src/engine/model/meta-data';
 import { type World } from '../../../src/simulation/world/world';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';
 import { peerOf } from './inside';
-import { TestHost, twoHosts } from './two-hosts';
+import { TestHost, twoHosts, upAll } from './two-hosts';
 import { sendState } from '../../../src/engine/send/announce';
 
 interface Pair {
@@ -30,9 +30,7 @@ const STARTS: Readonly<Record<string, (pair: Pair) => void>> = {
 function pairInSync(start: (pair: Pair) => void): Pair {
   const pair = twoHosts();
   const { world, a, b } = pair;
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
+  upAll([a, b]);
   start(pair);
   world.run(15_000);
   a.secondary();
@@ -42,7 +40,7 @@ function pairInSync(start: (pair: Pair) => void): Pair {
 
 /** Its resync from alpha lasts about eight seconds. */
 function freshNode({ world, a, b }: Pair): TestHost {
-  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const c = new TestHost(world, 2);
   c.start();
   c.up([a, b]);
   const options = { 'c-plan-ahead': 0, 'resync-rate': 2048 };
@@ -52,10 +50,7 @@ function freshNode({ world, a, b }: Pair): TestHost {
 }
 
 function addPeer(host: TestHost, peer: TestHost): void {
-  const on = { resource: 'r0', peerNodeId: peer.nodeId };
-  const end = ({ address }: TestHost) => ({ family: 'ipv4', host: address, port: 7788 }) as const;
-  host.must({ command: 'new-peer', ...on, options: { _name: peer.name } });
-  host.must({ command: 'new-path', ...on, local: end(host), remote: end(peer) });
+  host.addPeer(peer);
   host.connect(peer);
 }
 

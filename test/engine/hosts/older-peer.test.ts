@@ -7,25 +7,17 @@ import { staysOlder } from '../../../src/engine/handshake/diskless';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
-import { TestHost } from './two-hosts';
-
-class Client extends TestHost {
-  override attach(): void {
-    // It has no disk.
-  }
-}
+import { startAll, TestHost, twoHosts, UnattachedHost, upAll } from './two-hosts';
 
 test('a peer does not count as UpToDate when somebody as old has synced it', () => {
   const world = new World(1);
-  const client = new Client(world, 'alpha', 0, '10.0.0.1');
-  const newer = new TestHost(world, 'bravo', 1, '10.0.0.2');
-  const older = new TestHost(world, 'charlie', 2, '10.0.0.3');
-  const target = new TestHost(world, 'delta', 3, '10.0.0.4');
+  const client = new UnattachedHost(world, 0);
+  const newer = new TestHost(world, 1);
+  const older = new TestHost(world, 2);
+  const target = new TestHost(world, 3);
   const all = [client, newer, older, target];
   const up = (host: TestHost): void => host.up(all.filter((other) => other !== host));
-  for (const host of all) host.start();
-  for (const host of all) up(host);
-  world.run(15_000);
+  startAll(all);
   newer.primary(true);
   expect(world.runUntil(() => newer.inSyncWith(older) && newer.inSyncWith(target), 60_000)).toBe(true);
   newer.secondary();
@@ -47,13 +39,8 @@ test('a peer does not count as UpToDate when somebody as old has synced it', () 
 });
 
 test('a host that has let go of its disk does not take a peer for UpToDate that never had that generation', () => {
-  const world = new World(2);
-  const one = new TestHost(world, 'alpha', 0, '10.0.0.1');
-  const two = new TestHost(world, 'bravo', 1, '10.0.0.2');
-  for (const host of [one, two]) host.start();
-  one.up([two]);
-  two.up([one]);
-  world.run(15_000);
+  const { world, a: one, b: two } = twoHosts(2);
+  upAll([one, two]);
   one.primary(true);
   expect(world.runUntil(() => one.inSyncWith(two), 60_000)).toBe(true);
   one.secondary();

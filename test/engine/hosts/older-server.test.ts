@@ -9,7 +9,7 @@ test.each([1, 2, 3])(
   'whom another disk has gone on without is not read from, and turns Outdated (seed %d)',
   (seed) => {
     const { world, a, b } = twoInSync(seed);
-    const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+    const c = new TestHost(world, 2);
     const opener = a.open(true);
     expect(a.write(opener, 0, block(1))).toBe(0);
     a.machine.input(() => opener.close());
@@ -25,14 +25,7 @@ test.each([1, 2, 3])(
     expect(b.disk).toBe(DiskState.UpToDate);
 
     for (const server of [a, b]) {
-      const [from, to] = [server, c].map(({ address: host }) => ({
-        family: 'ipv4' as const,
-        host,
-        port: 7788,
-      }));
-      server.must({ command: 'new-peer', resource: 'r0', peerNodeId: 2, options: { _name: 'charlie' } });
-      if (from && to)
-        server.must({ command: 'new-path', resource: 'r0', peerNodeId: 2, local: from, remote: to });
+      server.addPeer(c);
       expectClient(server, c);
     }
     c.start();

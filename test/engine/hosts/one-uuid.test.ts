@@ -6,42 +6,29 @@ import { DiskState, ReplicationState } from '../../../src/control/contract/state
 import { applyActivityLog, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
-import { TestHost, threeInSync } from './two-hosts';
+import { startAll, TestHost, threeInSync, UnattachedHost, waitInSync } from './two-hosts';
 
 const bytes = (value: number): Uint8Array => new Uint8Array(4096).fill(value);
 const announced = (host: TestHost): string[] =>
   [...host.kernelLog().matchAll(/new current UUID: ([0-9A-F]{16})/g)].map(([, uuid]) => uuid ?? '');
 
-class Client extends TestHost {
-  override attach(): void {
-    // It has no disk.
-  }
-}
 const uuidOf = (host: TestHost): bigint =>
   (host.engine.minors.get(0)?.backing?.superblock.currentUuid ?? 0n) & ~1n;
 
-function waitInSync(world: World, ...hosts: readonly TestHost[]): void {
-  const inSync = (): boolean =>
-    hosts.every((host) => hosts.every((other) => other === host || host.inSyncWith(other)));
-  if (!world.runUntil(inSync, 120_000))
-    throw new Error(hosts.map((host) => host.kernelLog()).join('\n---\n'));
-}
 const disksOf = (world: World): [TestHost, TestHost, TestHost] => [
-  new TestHost(world, 'alpha', 0, '10.0.0.1'),
-  new TestHost(world, 'bravo', 1, '10.0.0.2'),
-  new TestHost(world, 'charlie', 2, '10.0.0.3'),
+  new TestHost(world, 0),
+  new TestHost(world, 1),
+  new TestHost(world, 2),
 ];
 /** Three hosts with disks and a Primary without one. */
 function withClient(seed: number): { world: World; disks: [TestHost, TestHost, TestHost]; client: TestHost } {
   const world = new World(seed);
   const disks = disksOf(world);
-  const client = new Client(world, 'delta', 3, '10.0.0.4');
+  const client = new UnattachedHost(world, 3);
   const all = [...disks, client];
-  for (const host of all) host.start();
-  for (const host of all) host.up(all.filter((other) => other !== host));
-  world.run(15_000);
+  startAll(all);
   disks[0].primary(true);
-  waitInSync(world, ...disks);
+  waitInSync(world, disks);
   disks[0].secondary();
   client.primary();
   return { world, disks, client };
@@ -105,7 +92,7 @@ test('a target follows a Primary without a disk into a generation that its sourc
   expect(uuidOf(b)).toBe(begun);
   release();
   expect(world.runUntil(() => uuidOf(source) === begun, 60_000, 1)).toBe(true);
-  waitInSync(world, source, b);
+  waitInSync(world, [source, b]);
 });
 
 test('a host that loses a Primary which the others still see is synced by them', () => {
@@ -125,11 +112,11 @@ test('a host that loses a Primary which the others still see is synced by them',
   applyActivityLog(placeOf(c));
   c.start();
   c.up([b]);
-  waitInSync(world, b, c);
+  waitInSync(world, [b, c]);
   expect([a.replication(b), a.replication(c)]).toEqual([
     ReplicationState.Established,
     ReplicationState.PausedSyncT,
   ]);
-  waitInSync(world, a, b);
+  waitInSync(world, [a, b]);
   expect(a.contents()[0]).toBe(1);
 });

@@ -3,7 +3,7 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src
 import { type World } from '../../../src/simulation/world/world';
 import { applyActivityLog, createMetadata } from '../../../src/simulation/metadata-tool';
 import { contentsOf, grow, MIB, pattern, placeOf, sizeOf } from './grown-disks';
-import { TestHost, twoHosts } from './two-hosts';
+import { TestHost, twoHosts, waitInSync } from './two-hosts';
 
 const QUORUM = { quorum: 'majority', 'on-no-quorum': 'io-error' };
 const toNode = (peerNodeId: number) => ({ resource: 'r0', peerNodeId }) as const;
@@ -24,23 +24,14 @@ function upDiskless(
   const r0 = { resource: 'r0' };
   host.must({ command: 'new-resource', ...r0, nodeId: host.nodeId, options: resource });
   host.must({ command: 'new-minor', ...r0, minor: 0, volume: 0, options: { diskless } });
-  for (const peer of peers) {
-    const on = { ...r0, peerNodeId: peer.nodeId };
-    host.must({ command: 'new-peer', ...on, options: { _name: peer.name } });
-    host.must({
-      command: 'new-path',
-      ...on,
-      local: { family: 'ipv4', host: host.address, port: 7788 },
-      remote: { family: 'ipv4', host: peer.address, port: 7788 },
-    });
-  }
+  for (const peer of peers) host.addPeer(peer);
   prepare();
   for (const peer of peers) host.connect(peer);
 }
 /** Two hosts with a disk in sync, a third without one; all connected, with quorum. */
 function threeHosts(seed: number): { world: World; a: TestHost; b: TestHost; c: TestHost } {
   const { world, a, b } = twoHosts(seed);
-  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const c = new TestHost(world, 2);
   c.start();
   a.up([b, c], {}, QUORUM);
   b.up([a, c], {}, QUORUM);
@@ -48,7 +39,7 @@ function threeHosts(seed: number): { world: World; a: TestHost; b: TestHost; c: 
   upDiskless(c, [a, b], QUORUM);
   world.run(15_000);
   a.primary(true);
-  if (!world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000)) throw new Error('not in sync');
+  waitInSync(world, [a, b], 60_000);
   world.run(1000);
   return { world, a, b, c };
 }

@@ -4,7 +4,7 @@
 //   (MAY_SET_IN_SYNC), which avoids a resync. Kernel module: sent as plain writes.
 import { Errno } from '../../../src/engine/ports';
 import { World } from '../../../src/simulation/world/world';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost } from './two-hosts';
 
 const r0 = { resource: 'r0' };
 const WRITES = 24;
@@ -15,13 +15,11 @@ const leave = (host: TestHost, peer: TestHost): void =>
 function threeOfFour() {
   // Delays of the slow disk are drawn at random: with this seed the first one outlasts the timeout.
   const world = new World(2);
-  const host = (id: number): TestHost => new TestHost(world, `host${id}`, id, `10.0.0.${id + 1}`);
+  const host = (id: number): TestHost => new TestHost(world, id, { name: `host${id}` });
   const all = [host(0), host(1), host(2), host(3)] as const;
   const [primary, steady, absent, slow] = all;
   const others = (one: TestHost): TestHost[] => all.filter((other) => other !== one);
-  for (const one of all) one.start();
-  for (const one of all) one.up(others(one), { timeout: 20, 'ko-count': 1 }, { quorum: 'majority' });
-  world.run(15_000);
+  startAll(all, { timeout: 20, 'ko-count': 1 }, { quorum: 'majority' });
   primary.primary(true);
   world.run(60_000);
   for (const peer of others(absent)) leave(absent, peer);

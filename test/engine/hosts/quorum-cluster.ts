@@ -3,10 +3,9 @@ import { ConnectionState, DiskState, Role } from '../../../src/control/contract/
 import { type Opener } from '../../../src/engine/application-io';
 import { World } from '../../../src/simulation/world/world';
 import { expectClient, setLink } from './clients';
-import { TestHost } from './two-hosts';
+import { allInSync, TestHost } from './two-hosts';
 
 const BLOCK = 4096;
-const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo', 'foxtrot'];
 const r0 = { resource: 'r0' };
 
 interface Layout {
@@ -30,8 +29,8 @@ export class QuorumCluster {
 
   /** All are connected, UpToDate and Secondary. */
   constructor(private readonly layout: Layout) {
-    const names = NAMES.slice(0, layout.disks + (layout.clients ?? 0));
-    this.hosts = names.map((_, id) => this.newHost(id));
+    const length = layout.disks + (layout.clients ?? 0);
+    this.hosts = Array.from({ length }, (_, id) => this.newHost(id));
     for (const host of this.hosts) this.start(host);
     const [first] = this.named;
     this.until(() => this.isConnected());
@@ -57,19 +56,15 @@ export class QuorumCluster {
     return added;
   }
   private newHost(id: number): TestHost {
-    return new TestHost(this.world, NAMES[id] ?? '', id, `10.0.0.${id + 1}`, this.layout.slots);
+    return new TestHost(this.world, id, { slots: this.layout.slots });
   }
   private addPeer(host: TestHost, peer: TestHost): void {
-    const net = {
+    host.addPeer(peer, {
       'rr-conflict': 'retry-connect',
       'ping-int': 1,
       'connect-int': 1,
       ...this.layout.net,
-    } as const;
-    const local = { family: 'ipv4', host: host.address, port: 7788 } as const;
-    const on = { ...r0, peerNodeId: peer.nodeId };
-    host.must({ command: 'new-peer', ...on, options: { _name: peer.name, ...net } });
-    host.must({ command: 'new-path', ...on, local, remote: { ...local, host: peer.address } });
+    });
     if (!this.hasDisk(peer)) expectClient(host, peer);
   }
 
@@ -200,10 +195,7 @@ export class QuorumCluster {
   expectHealthy(...values: readonly number[]): void {
     const disks = this.hosts.filter((host) => this.hasDisk(host));
     const isHealthy = (): boolean =>
-      this.isConnected() &&
-      disks.every(
-        (one) => one.disk === DiskState.UpToDate && disks.every((two) => one === two || one.inSyncWith(two)),
-      );
+      this.isConnected() && disks.every(({ disk }) => disk === DiskState.UpToDate) && allInSync(disks);
     this.until(isHealthy);
     this.settle();
     this.until(isHealthy);

@@ -2,7 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
 import { World } from '../../../src/simulation/world/world';
 import { DISK } from './grown-disks';
-import { TestHost, twoHosts, twoInSync } from './two-hosts';
+import { startAll, TestHost, twoHosts, twoInSync, upAll } from './two-hosts';
 
 const block = new Uint8Array(4096).fill(7);
 
@@ -63,9 +63,7 @@ test('a peer that offers protocol 125 agrees on 124', () => {
   world.crash(b.name);
   b.protocolMax = 125;
   b.start();
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
+  upAll([a, b]);
   expect(a.kernelLog()).toContain('Agreed network protocol version 124');
   a.primary(true);
   expect(world.runUntil(() => a.inSyncWith(b), 60_000)).toBe(true);
@@ -85,11 +83,11 @@ test('with ko-count 0 a slow peer is never given up', () => {
 
 test('a write of a Primary with node id 8 or higher reaches a node that it was cut off from', () => {
   const world = new World(1);
-  const hosts = [9, 1, 2].map((id) => new TestHost(world, `node${id}`, id, `10.0.0.${id}`));
+  const hosts = [9, 1, 2].map(
+    (id) => new TestHost(world, id, { name: `node${id}`, address: `10.0.0.${id}` }),
+  );
   const [a, b, c] = hosts as [TestHost, TestHost, TestHost];
-  for (const host of hosts) host.start();
-  for (const host of hosts) host.up(hosts.filter((other) => other !== host));
-  world.run(15_000);
+  startAll(hosts);
   a.primary(true);
   expect(world.runUntil(() => a.inSyncWith(b) && a.inSyncWith(c) && b.inSyncWith(c), 120_000)).toBe(true);
   a.must({ command: 'disconnect', resource: 'r0', peerNodeId: c.nodeId, force: false });

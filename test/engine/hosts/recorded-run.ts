@@ -56,7 +56,7 @@ class Player {
   readonly problems: string[] = [];
 
   constructor(names: readonly string[]) {
-    this.hosts = names.map((name, id) => new TestHost(this.world, name, id, `10.0.0.${id + 1}`));
+    this.hosts = names.map((name, id) => new TestHost(this.world, id, { name }));
     for (const host of this.hosts) host.start();
   }
   private host(name: string): TestHost {

@@ -1,5 +1,5 @@
 import { type Resize } from '../../../src/control/contract/requests';
-import { DATA_SECTORS, twoHosts, type TestHost } from './two-hosts';
+import { DATA_SECTORS, type TestHost, twoHosts, upAll, waitInSync } from './two-hosts';
 import { type World } from '../../../src/simulation/world/world';
 
 const resize = (size: number, assumeClean = false): Resize => ({
@@ -15,13 +15,10 @@ const sizeOf = (host: TestHost): number => host.engine.minors.get(0)?.size ?? 0;
 
 function inSync(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoHosts(seed);
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
+  upAll([a, b]);
   a.must(resize(8192));
   a.primary(true);
-  const ok = world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000);
-  if (!ok) throw new Error(`not in sync\n${a.kernelLog()}\n${b.kernelLog()}`);
+  waitInSync(world, [a, b], 60_000);
   return { world, a, b };
 }
 

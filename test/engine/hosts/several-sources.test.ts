@@ -7,7 +7,7 @@ import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { placeOf } from './grown-disks';
 import { marks, peerOf } from './inside';
-import { type TestHost, threeInSync } from './two-hosts';
+import { allInSync, type TestHost, threeInSync } from './two-hosts';
 import { sendUuids } from '../../../src/engine/send/announce';
 import { sourceRunOf } from '../../../src/engine/model/resync-run';
 
@@ -66,8 +66,7 @@ test('who is asked to compare as it is synced comes to the same result as the ho
   ]);
   a.connect(b);
   const all = [a, b, c];
-  const inSync = (): boolean => all.every((one) => all.every((two) => one === two || one.inSyncWith(two)));
-  expect(world.runUntil(inSync, 60_000)).toBe(true);
+  expect(world.runUntil(() => allInSync(all), 60_000)).toBe(true);
   expect(contents(b).equals(contents(a))).toBe(true);
 });
 

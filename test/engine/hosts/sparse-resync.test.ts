@@ -1,7 +1,7 @@
 /** The first sync of a large, mostly empty disk takes the time of its data, and the target stays as sparse as the source. */
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { World } from '../../../src/simulation/world/world';
-import { TestHost } from './two-hosts';
+import { allInSync, startAll, TestHost } from './two-hosts';
 
 const DISK = '/dev/sda';
 const [MIB, GIB] = [1024 ** 2, 1024 ** 3];
@@ -9,18 +9,12 @@ const block = (fill: number): Uint8Array => new Uint8Array(4096).fill(fill);
 
 function hosts(seed: number, size: number, names = ['alpha', 'bravo'], net: object = {}) {
   const world = new World(seed);
-  const all = names.map((name, id) => new TestHost(world, name, id, `10.0.0.${id + 1}`, 3, 4096, size / 512));
+  const all = names.map((name, id) => new TestHost(world, id, { name, sectors: size / 512 }));
   const [a, b] = all as [TestHost, TestHost];
   const places = [0, 5 * MIB, size / 2 - 4096, size - 4096];
   for (const at of places) a.machine.medium(DISK).writeNow(at, block(1));
-  for (const host of all) host.start();
-  for (const host of all)
-    host.up(
-      all.filter((other) => other !== host),
-      net,
-    );
-  world.run(15_000);
-  const inSync = (): boolean => all.every((one) => all.every((two) => one === two || one.inSyncWith(two)));
+  startAll(all, net);
+  const inSync = (): boolean => allInSync(all);
   const dataOf = ({ machine }: TestHost): string[] =>
     machine
       .medium(DISK)

@@ -7,7 +7,7 @@ import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';
 import { DISK, placeOf } from './grown-disks';
 import { marks, peerOf } from './inside';
-import { type TestHost, threeInSync, twoHosts, twoInSync } from './two-hosts';
+import { type TestHost, threeInSync, twoHosts, twoInSync, upAll } from './two-hosts';
 
 const MIB = 1 << 20;
 const block = (value: number): Uint8Array => new Uint8Array(4096).fill(value);
@@ -156,10 +156,8 @@ test('the bits of a slot that a peer gives up', () => {
 });
 
 test('new-current-uuid fails with the disk, and makes nothing UpToDate', () => {
-  const { world, a, b } = twoHosts();
-  a.up([b]);
-  b.up([a]);
-  world.run(15_000);
+  const { a, b } = twoHosts();
+  upAll([a, b]);
   a.machine.faults(DISK).writeError = 1;
   const reply = a.request({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
   expect(reply.code).toBe(ErrorCode.MetaIo);

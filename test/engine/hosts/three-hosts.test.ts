@@ -1,32 +1,19 @@
 import { DiskState } from '../../../src/control/contract/states';
 import { World } from '../../../src/simulation/world/world';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost, waitInSync } from './two-hosts';
 
 function threeHosts(seed: number): { world: World; all: [TestHost, TestHost, TestHost] } {
   const world = new World(seed);
   const all: [TestHost, TestHost, TestHost] = [
-    new TestHost(world, 'alpha', 0, '10.0.0.1'),
-    new TestHost(world, 'bravo', 1, '10.0.0.2'),
-    new TestHost(world, 'charlie', 2, '10.0.0.3'),
+    new TestHost(world, 0),
+    new TestHost(world, 1),
+    new TestHost(world, 2),
   ];
-  for (const host of all) host.start();
-  for (const host of all)
-    host.up(
-      all.filter((other) => other !== host),
-      {},
-      { quorum: 'majority' },
-    );
-  world.run(15_000);
+  startAll(all, {}, { quorum: 'majority' });
   return { world, all };
 }
-const everybodyInSync = (all: readonly TestHost[]): boolean =>
-  all.every((host) => all.every((other) => other === host || host.inSyncWith(other)));
 const logs = (all: readonly TestHost[]): string =>
   all.map((host) => `--- ${host.name}\n${host.kernelLog()}`).join('\n');
-
-function waitInSync(world: World, all: readonly TestHost[]): void {
-  if (!world.runUntil(() => everybodyInSync(all), 120_000)) throw new Error(`not in sync\n${logs(all)}`);
-}
 
 test('three nodes sync from a forced primary and replicate', () => {
   const { world, all } = threeHosts(1);
@@ -113,7 +100,7 @@ test.each([
   disconnect(a, b);
   world.run(5000);
   a.connect(b);
-  if (!world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000)) throw new Error(logs(all));
+  waitInSync(world, [a, b], 60_000);
   expect(sizes()).toEqual([before, before, before]);
   a.connect(c);
   if (!world.runUntil(() => a.inSyncWith(c) && c.inSyncWith(a), 60_000)) throw new Error(logs(all));

@@ -12,11 +12,24 @@ import { World } from '../../../src/simulation/world/world';
 
 export const DATA_SECTORS = 32768;
 const DISK = '/dev/sda';
+const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo', 'foxtrot'];
 
 /** Each host has one in another network, for a second path. */
 export const secondAddress = (address: string): string => address.replace('10.0.0.', '10.0.1.');
 
+interface HostShape {
+  readonly name?: string;
+  readonly address?: string;
+  /** How many peers its meta-data has room for. */
+  readonly slots?: number | undefined;
+  /** The option --bitmap-block-size of create-md. */
+  readonly bitmapBlockSize?: number;
+  readonly sectors?: number;
+}
+
 export class TestHost {
+  readonly name: string;
+  readonly address: string;
   host: Host | undefined;
   device: ExportedDevice | undefined;
   readonly events: ControlEvent[] = [];
@@ -30,17 +43,13 @@ export class TestHost {
   onPeerAway: Host['settings']['onPeerAway'];
 
   constructor(
-    private readonly world: World,
-    readonly name: string,
+    readonly world: World,
     readonly nodeId: number,
-    readonly address: string,
-    /** How many peers its meta-data has room for. */
-    slots = 3,
-    /** The option --bitmap-block-size of create-md. */
-    bitmapBlockSize = 4096,
-    sectors = DATA_SECTORS,
+    { name, address, slots = 3, bitmapBlockSize = 4096, sectors = DATA_SECTORS }: HostShape = {},
   ) {
-    const machine = world.addHost(name, [address, secondAddress(address)]);
+    this.name = name ?? NAMES[nodeId] ?? `node${nodeId}`;
+    this.address = address ?? `10.0.0.${nodeId + 1}`;
+    const machine = world.addHost(this.name, [this.address, secondAddress(this.address)]);
     machine.addDisk(DISK, diskSizeFor(sectors, slots));
     createMetadata({ medium: machine.medium(DISK), index: INDEX_INTERNAL }, slots, bitmapBlockSize);
   }
@@ -108,18 +117,15 @@ export class TestHost {
     this.must({ command: 'new-resource', ...r0, nodeId: this.nodeId, options: resource });
     this.must({ command: 'new-minor', ...r0, minor: 0, volume: 0, options: {} });
     if (diskFirst) this.attach();
-    for (const peer of peers) {
-      const on = { ...r0, peerNodeId: peer.nodeId };
-      this.must({ command: 'new-peer', ...on, options: { _name: peer.name, ...net } });
-      this.must({
-        command: 'new-path',
-        ...on,
-        local: { family: 'ipv4', host: this.address, port: 7788 },
-        remote: { family: 'ipv4', host: peer.address, port: 7788 },
-      });
-    }
+    for (const peer of peers) this.addPeer(peer, net);
     if (!diskFirst) this.attach();
     for (const peer of peers) this.connect(peer);
+  }
+  addPeer(peer: TestHost, net: object = {}): void {
+    const on = { resource: 'r0', peerNodeId: peer.nodeId };
+    const local = { family: 'ipv4', host: this.address, port: 7788 } as const;
+    this.must({ command: 'new-peer', ...on, options: { _name: peer.name, ...net } });
+    this.must({ command: 'new-path', ...on, local, remote: { ...local, host: peer.address } });
   }
   attach(): void {
     this.must({
@@ -200,10 +206,36 @@ export class TestHost {
   }
 }
 
+/** Diskless, though its peers keep a bitmap for it. */
+export class UnattachedHost extends TestHost {
+  override attach(): void {
+    // It has no disk.
+  }
+}
+
+/** `drbdadm up` on each with all others as its peers, and time to connect. */
+export function upAll(hosts: readonly TestHost[], net: object = {}, resource: object = {}): void {
+  const peersOf = (host: TestHost): TestHost[] => hosts.filter((other) => other !== host);
+  for (const host of hosts) host.up(peersOf(host), net, resource);
+  hosts[0]?.world.run(15_000);
+}
+export function startAll(hosts: readonly TestHost[], net: object = {}, resource: object = {}): void {
+  for (const host of hosts) host.start();
+  upAll(hosts, net, resource);
+}
+
+export const allInSync = (hosts: readonly TestHost[]): boolean =>
+  hosts.every((one) => hosts.every((two) => one === two || one.inSyncWith(two)));
+
+export function waitInSync(world: World, hosts: readonly TestHost[], patience = 120_000): void {
+  if (!world.runUntil(() => allInSync(hosts), patience))
+    throw new Error(`not in sync${hosts.map((host) => `\n--- ${host.name}\n${host.kernelLog()}`).join('')}`);
+}
+
 export function twoHosts(seed = 1, slots = 3): { world: World; a: TestHost; b: TestHost } {
   const world = new World(seed);
-  const a = new TestHost(world, 'alpha', 0, '10.0.0.1', slots);
-  const b = new TestHost(world, 'bravo', 1, '10.0.0.2', slots);
+  const a = new TestHost(world, 0, { slots });
+  const b = new TestHost(world, 1, { slots });
   a.start();
   b.start();
   return { world, a, b };
@@ -212,12 +244,9 @@ export function twoHosts(seed = 1, slots = 3): { world: World; a: TestHost; b: T
 /** Two hosts with disks in sync; the first is Primary. */
 export function twoInSync(seed = 1, net: object = {}, slots = 3): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoHosts(seed, slots);
-  a.up([b], net);
-  b.up([a], net);
-  world.run(15_000);
+  upAll([a, b], net);
   a.primary(true);
-  if (!world.runUntil(() => a.inSyncWith(b) && b.inSyncWith(a), 60_000))
-    throw new Error(`not in sync\n${a.kernelLog()}\n---\n${b.kernelLog()}`);
+  waitInSync(world, [a, b], 60_000);
   return { world, a, b };
 }
 
@@ -228,20 +257,12 @@ export function threeInSync(
   resource: object = {},
 ): { world: World; a: TestHost; b: TestHost; c: TestHost } {
   const world = new World(seed);
-  const a = new TestHost(world, 'alpha', 0, '10.0.0.1');
-  const b = new TestHost(world, 'bravo', 1, '10.0.0.2');
-  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const a = new TestHost(world, 0);
+  const b = new TestHost(world, 1);
+  const c = new TestHost(world, 2);
   const all = [a, b, c];
-  for (const host of all) host.start();
-  for (const host of all)
-    host.up(
-      all.filter((other) => other !== host),
-      net,
-      resource,
-    );
-  world.run(15_000);
+  startAll(all, net, resource);
   a.primary(true);
-  const inSync = (): boolean => all.every((one) => all.every((two) => one === two || one.inSyncWith(two)));
-  if (!world.runUntil(inSync, 120_000)) throw new Error(all.map((host) => host.kernelLog()).join('\n---\n'));
+  waitInSync(world, all);
   return { world, a, b, c };
 }

@@ -6,7 +6,7 @@
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';
-import { TestHost } from './two-hosts';
+import { startAll, TestHost } from './two-hosts';
 
 const bytes = new Uint8Array(4096).fill(5);
 
@@ -15,14 +15,12 @@ test.each([
   ['has stored without confirming', 0],
 ])('the disk comes back without a split brain from a UUID that the peer %s', (_, lag) => {
   const world = new World(1);
-  const a = new TestHost(world, 'alpha', 0, '10.0.0.1');
-  const b = new TestHost(world, 'bravo', 1, '10.0.0.2');
-  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const a = new TestHost(world, 0);
+  const b = new TestHost(world, 1);
+  const c = new TestHost(world, 2);
   const all = [a, b, c];
   const up = (host: TestHost): void => host.up(all.filter((other) => other !== host));
-  for (const host of all) host.start();
-  for (const host of all) up(host);
-  world.run(15_000);
+  startAll(all);
   a.primary(true);
   const inSync = (one: TestHost, two: TestHost): boolean => one.inSyncWith(two) && two.inSyncWith(one);
   expect(world.runUntil(() => inSync(a, b) && inSync(a, c) && inSync(b, c), 60_000)).toBe(true);

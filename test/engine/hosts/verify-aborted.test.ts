@@ -5,7 +5,7 @@ import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { peerOf } from './inside';
 import { QuorumCluster } from './quorum-cluster';
-import { type TestHost, twoHosts } from './two-hosts';
+import { type TestHost, twoHosts, upAll } from './two-hosts';
 import { outOfSyncBits } from '../../../src/engine/model/meta-data';
 
 const verify = { command: 'verify', resource: 'r0', peerNodeId: 1, volume: 0 } as const;
@@ -14,9 +14,7 @@ const { VerifyS, VerifyT, Established } = ReplicationState;
 test.each(['the side that asks', 'the side that answers'])('%s detaches its disk', (side) => {
   const { world, a, b } = twoHosts(22);
   const net = { 'verify-alg': 'crc32c' };
-  a.up([b], net);
-  b.up([a], net);
-  world.run(15_000);
+  upAll([a, b], net);
   b.primary(true);
   expect(world.runUntil(() => a.inSyncWith(b), 60_000)).toBe(true);
   b.secondary();
@@ -49,9 +47,7 @@ test.each(['the side that asks', 'the side that answers'])('%s detaches its disk
 test('a disk that cannot be read while it is verified is let go, as in any other read', () => {
   const { world, a, b } = twoHosts(23);
   const net = { 'verify-alg': 'crc32c' };
-  a.up([b], net);
-  b.up([a], net);
-  world.run(15_000);
+  upAll([a, b], net);
   b.primary(true);
   expect(world.runUntil(() => a.inSyncWith(b), 60_000)).toBe(true);
   const faults = a.machine.faults('/dev/sda');

@@ -46,7 +46,7 @@ test('a host that has voted without its disk gives no vote to an older disk afte
 test('a tiebreaker keeps quorum whatever quorum-minimum-redundancy says', () => {
   const options = { quorum: 'majority', 'quorum-minimum-redundancy': 'majority' } as const;
   const { world, a, b } = twoHosts(2);
-  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const c = new TestHost(world, 2);
   c.start();
   a.up([b, c]);
   b.up([a, c]);
@@ -67,9 +67,7 @@ test('a tiebreaker keeps quorum whatever quorum-minimum-redundancy says', () => 
 
 test('a new resource gets its first UpToDate disks while the third host is missing', () => {
   const world = new World(1);
-  const hosts = ['alpha', 'bravo', 'charlie'].map(
-    (name, id) => new TestHost(world, name, id, `10.0.0.${id + 1}`),
-  );
+  const hosts = ['alpha', 'bravo', 'charlie'].map((name, id) => new TestHost(world, id, { name }));
   const present = hosts.slice(0, 2);
   for (const host of present) {
     host.start();

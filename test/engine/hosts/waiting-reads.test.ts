@@ -26,7 +26,7 @@ interface Client {
 /** Two hosts in sync, and a third that writes and reads without a disk. Its `peers`: 1 or both. */
 function client(resource: object, peers = 2): Client {
   const { world, a, b } = twoHosts();
-  const c = new TestHost(world, 'charlie', 2, '10.0.0.3');
+  const c = new TestHost(world, 2);
   c.start();
   const servers = peers === 2 ? [a, b] : [a];
   for (const host of servers) host.up([...servers.filter((other) => other !== host), c], {}, resource);

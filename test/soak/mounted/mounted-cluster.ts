@@ -11,7 +11,7 @@ import { labStatus } from '../../../src/lab/lab-status';
 import { newLab } from '../../../src/lab/new-lab';
 import { powerOff } from '../../../src/lab/power';
 import { proxiedConnections } from '../../../src/lab/proxied-connections';
-import { type Answer, ask } from '../../../src/lab/run-on-host';
+import { LabDriver } from '../../e2e/lab-driver';
 import { until } from '../../until';
 
 const run = promisify(execFile);
@@ -43,15 +43,18 @@ async function writeConfiguration(folder: string, layout: Layout): Promise<strin
   return file;
 }
 
-export class MountedCluster {
+export class MountedCluster extends LabDriver {
+  protected readonly directory: string;
   readonly mountPoint: string;
   primary: LabHost | undefined;
 
   private constructor(
     readonly folder: string,
-    readonly lab: Lab,
+    private readonly created: Lab,
     readonly layout: Layout,
   ) {
+    super();
+    this.directory = created.directory;
     this.mountPoint = path.join(folder, 'mnt');
     fs.mkdirSync(this.mountPoint);
   }
@@ -69,19 +72,12 @@ export class MountedCluster {
     await run('rm', ['-rf', '--one-file-system', this.folder]);
   }
 
+  /** Always the same objects: the soak compares hosts by identity. */
+  override get lab(): Lab {
+    return this.created;
+  }
   get withDisks(): LabHost[] {
     return this.lab.hosts.filter((host) => disksOf(host).length > 0);
-  }
-  ask(host: LabHost, ...words: readonly string[]): Promise<Answer> {
-    return ask(host, this.lab.configFile, words);
-  }
-  async must(host: LabHost, ...words: readonly string[]): Promise<string> {
-    const { exitCode, stdout, stderr } = await this.ask(host, ...words);
-    if (exitCode !== 0) throw new Error(`${host.name}: ${words.join(' ')}: ${exitCode}\n${stderr}${stdout}`);
-    return stdout;
-  }
-  log(host: LabHost): string {
-    return fs.readFileSync(path.join(host.runDirectory, 'drbdd.log'), 'utf8');
   }
   /** Of all hosts, by time. */
   logsSince(time: string): string {
@@ -106,7 +102,7 @@ export class MountedCluster {
   /** As a cluster manager does it, or by the mount alone. */
   async mount(host: LabHost, formats = false): Promise<void> {
     const device = path.join(host.directory, 'dev/drbd0');
-    if (this.layout.hasManager === true) await this.must(host, 'drbdadm', 'primary', 'r0');
+    if (this.layout.hasManager === true) await this.run(host, 'drbdadm', 'primary', 'r0');
     if (formats) await run('mkfs.ext4', ['-q', device]);
     await run('mount', [device, this.mountPoint]);
     this.primary = host;

@@ -29,7 +29,7 @@ function absences(cluster: MountedCluster, host: LabHost): OtherFault[] {
     for (const direction of between([host], others)) changeDirection(direction, change);
     await lookAgain(lab.hosts);
   };
-  const adjust = (): Promise<string> => cluster.must(host, 'drbdadm', 'adjust', 'r0');
+  const adjust = (): Promise<string> => cluster.run(host, 'drbdadm', 'adjust', 'r0');
   // The Primary refuses while it resyncs the other disk, which the last round may have left due.
   const down = async (): Promise<boolean> => {
     const { exitCode, stderr } = await cluster.ask(host, 'drbdadm', 'down', 'r0');
@@ -54,7 +54,7 @@ function diskFaults(cluster: MountedCluster, host: LabHost, random: RandomStream
   const replace = async (): Promise<void> => {
     await until(`${host.name} detaches`, isDetached, PATIENCE);
     await disk('mend');
-    await cluster.must(host, 'drbdadm', 'attach', 'r0');
+    await cluster.run(host, 'drbdadm', 'attach', 'r0');
   };
   const delay = random.pick([30, 150, 400]);
 
@@ -73,7 +73,7 @@ function growth(cluster: MountedCluster, primary: LabHost): OtherFault {
   };
   const end = async (): Promise<void> => {
     await cluster.becomeHealthy();
-    await cluster.must(primary, 'drbdadm', 'resize', 'r0');
+    await cluster.run(primary, 'drbdadm', 'resize', 'r0');
   };
   return { kind: 'grown-disks', begin, end };
 }
@@ -81,7 +81,7 @@ function growth(cluster: MountedCluster, primary: LabHost): OtherFault {
 /** Slowed down so that it lasts, whichever peer is its source. */
 function resync(cluster: MountedCluster, host: LabHost): OtherFault {
   const options = (...words: string[]): Promise<unknown> =>
-    cluster.must(host, 'drbdadm', 'peer-device-options', ...words, 'r0');
+    cluster.run(host, 'drbdadm', 'peer-device-options', ...words, 'r0');
   const begin = async (): Promise<void> => {
     await options('--c-min-rate=0', '--c-plan-ahead=0', '--resync-rate=2M');
     // Bits that the round before has left may be being resynced just now.
@@ -102,7 +102,7 @@ function proxyRestart(cluster: MountedCluster, host: LabHost): OtherFault {
     const pid = await fs.promises.readFile(path.join(host.runDirectory, 'drbd-proxy.pid'), 'latin1');
     process.kill(Number(pid), 'SIGKILL');
   };
-  return { kind: 'killed-proxy', host, begin, end: () => cluster.must(host, 'drbdadm', 'proxy-up', 'r0') };
+  return { kind: 'killed-proxy', host, begin, end: () => cluster.run(host, 'drbdadm', 'proxy-up', 'r0') };
 }
 
 export function otherFaults(cluster: MountedCluster, primary: LabHost, random: RandomStream): OtherFault[] {
