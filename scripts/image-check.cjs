@@ -62,8 +62,12 @@ class Engine {
   }
 }
 
-function execute(program, ...words) {
-  const { status, stdout, stderr } = spawnSync(program, words, { encoding: 'utf8', timeout: 10 * MINUTE });
+function execute(cwd, program, ...words) {
+  const { status, stdout, stderr } = spawnSync(program, words, {
+    cwd,
+    encoding: 'utf8',
+    timeout: 10 * MINUTE,
+  });
   if (status !== 0) throw new Error(`${program} ${words.join(' ')}: ${status}\n${stdout}${stderr}`);
 }
 
@@ -81,6 +85,7 @@ function trustAsThisMachine(base) {
 function fetchParts(folder, base, node) {
   try {
     execute(
+      folder,
       'mmdebstrap',
       '--variant=essential',
       '--include=libstdc++6',
@@ -90,8 +95,9 @@ function fetchParts(folder, base, node) {
       base,
     );
     fs.writeFileSync(path.join(folder, 'package.json'), '{}');
-    const options = ['--prefix', folder, '--ignore-scripts', '--no-audit', '--no-fund'];
-    execute('npm', 'install', ...options, node, 'npm@10');
+    // With --prefix npm would not read the machine's settings.
+    const options = ['--ignore-scripts', '--no-audit', '--no-fund'];
+    execute(folder, 'npm', 'install', ...options, node, 'npm@10');
     return true;
   } catch (error) {
     process.stderr.write(`${error}\n`);
