@@ -114,7 +114,8 @@ function deferPeerDevice(
     sendState(peerDevice);
   }
   const tellsState = sendsState(change, node, peer) || needsState;
-  if (peer.new.repl !== peer.old.repl && isStartingSync(peer.new.repl)) startFullSync(peerDevice);
+  if (peer.new.repl !== peer.old.repl && isStartingSync(peer.new.repl))
+    startFullSync(peerDevice, peer.new.repl);
   syncPostponedStorage(node, peer);
   followPauses(node, peer);
   tellEndOfSync(node, peer);

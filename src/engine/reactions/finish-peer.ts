@@ -1,6 +1,7 @@
 /** Finish actions of one peer device (engine.md 2.6 steps 2 and 6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { resumeActivityLog } from '../data/disk/attach-disk';
+import { setFullSyncBits } from '../data/resync/bitmap-exchange';
 import { resyncContinues, resyncPaused } from '../data/resync/follow-state';
 import { initialiseResync } from '../data/resync/resync-start';
 import { initialiseVerify, verifyEnded } from '../data/verify/verify-run';
@@ -39,6 +40,7 @@ export function finishReplication(peer: PeerDeviceChange): void {
   const to = peer.new.repl;
   if (from === to) return;
   expectAnswerTo(peerDevice, to);
+  if (isStartingSync(to)) setFullSyncBits(peerDevice);
   const winner = to === ReplicationState.WFBitMapS ? 'ours' : 'theirs';
   if (isBitmapExchange(to) && from === ReplicationState.Off && chosenAtConnect(peerDevice) === winner)
     resyncDifferingBlocks(peerDevice);

@@ -728,3 +728,10 @@ test('a disk that has just become UpToDate resyncs a peer that attaches before i
     playHistory(parseHistory([...(layouts.get('three-disks') ?? []), steps].join('; '))),
   ).toBeUndefined();
 });
+
+test('an invalidated disk whose source fails at once gets all blocks from the third, and gives it none', () => {
+  const trace: string[] = [];
+  const history = [...(layouts.get('three-disks-io-error') ?? []), 'invalidate c,; pull a; mend a'];
+  expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
+  expect(trace.find((line) => line.includes('Began resync'))).toMatch(/ c .* b: .*SyncTarget.*1056 bits/);
+});

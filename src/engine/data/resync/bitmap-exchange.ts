@@ -149,16 +149,15 @@ function persistThenAnswer(peerDevice: PeerDevice, isStillDue: () => boolean): v
   });
 }
 
-/** StartingSyncS/T: all bits of the slot (source) or of every slot (target), on disk, then the resync: no exchange. */
-export function startFullSync(peerDevice: PeerDevice): void {
-  const { device, bitmapSlot } = peerDevice;
-  const { backing } = device;
-  if (backing === undefined) return;
-  const starting = peerDevice.now.repl;
+/** *In commit* of StartingSyncS/T. Any later, another source could end its resync before these bits are set. */
+export function setFullSyncBits({ device, bitmapSlot, next }: PeerDevice): void {
+  if (next.repl === ReplicationState.StartingSyncT) device.backing?.bitmap.setEverything();
+  else if (bitmapSlot >= 0) device.backing?.bitmap.setAll(bitmapSlot);
+}
+/** Stores those bits, then starts the resync without an exchange. */
+export function startFullSync(peerDevice: PeerDevice, starting: ReplicationState): void {
   const side = starting === ReplicationState.StartingSyncS ? 'source' : 'target';
-  if (side === 'target') backing.bitmap.setEverything();
-  else if (bitmapSlot >= 0) backing.bitmap.setAll(bitmapSlot);
-  backing.writeAll((error) => {
+  peerDevice.device.backing?.writeAll((error) => {
     if (error === 0 && peerDevice.now.repl === starting) startResync(peerDevice, side);
   });
 }
