@@ -1,5 +1,5 @@
 'use strict';
-// The explorer's runs (npm run suite explorer [-- operations]). Further arguments, such as --all, go to each run.
+// The explorer's runs (npm run suite explorer [-- operations[-LAYOUT]]). Further arguments, such as --all, go to each run.
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 
@@ -24,14 +24,18 @@ const USUAL = [
   oneStep('three-disks-io-error'),
 ];
 
-/** Any two steps, then two faults and an operation. They take hours. */
-const OPERATIONS = ['--operations 2 --steps 2', '--operations 1'].flatMap((steps) =>
-  ['three-disks', 'tiebreaker', 'two-disks-client'].map(
-    (layout) => `--layout ${layout}-io-error --placement none ${steps}`,
-  ),
-);
-const [RUNS, more] =
-  process.argv[2] === 'operations' ? [OPERATIONS, process.argv.slice(3)] : [USUAL, process.argv.slice(2)];
+/** Any two steps, then two faults and an operation. Each layout takes about an hour. */
+const operationsOn = (...layouts) =>
+  ['--operations 2 --steps 2', '--operations 1'].flatMap((steps) =>
+    layouts.map((layout) => `--layout ${layout}-io-error --placement none ${steps}`),
+  );
+const LAYOUTS = ['three-disks', 'tiebreaker', 'two-disks-client'];
+const NAMED = new Map([
+  ['operations', operationsOn(...LAYOUTS)],
+  ...LAYOUTS.map((layout) => [`operations-${layout}`, operationsOn(layout)]),
+]);
+const RUNS = NAMED.get(process.argv[2]) ?? USUAL;
+const more = process.argv.slice(RUNS === USUAL ? 2 : 3);
 
 const program = path.join(__dirname, '../dist/explore.cjs');
 

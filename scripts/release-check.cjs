@@ -15,6 +15,7 @@ const suites = require('./suites.cjs');
 const root = path.dirname(__dirname);
 const FORMER_NAMES = new Map([
   ['suites', Object.keys(suites).filter((name) => suites[name].ci !== undefined)],
+  ['operations', Object.keys(suites).filter((name) => name.startsWith('operations-'))],
   ['kernel-matrix', ['kernel']],
 ]);
 const recordedSteps = () => stepsOf(suites, currentRuns(root, suites));

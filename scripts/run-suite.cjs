@@ -60,7 +60,7 @@ function attempt(work) {
 async function main([name, ...given]) {
   if (name === undefined || name === '--lane') {
     for (const [key, { what, ci, nice = 0 }] of Object.entries(suites))
-      if (name === undefined) console.log(`${key.padEnd(14)} ${what}`);
+      if (name === undefined) console.log(`${key.padEnd(28)} ${what}`);
       else if (ci === given[0]) console.log(`${key}@${nice}`);
     return 0;
   }

@@ -29,6 +29,10 @@ const hourOfSearch = (options) => ({
   ...simulated(`dist/search.cjs --seconds 3600 ${options}`.trim(), passed('histories')),
   isRandom: true,
 });
+const operationsOn = (layout) => ({
+  what: 'any two steps, and two faults with an operation',
+  ...simulated(`scripts/explorer-runs.cjs operations-${layout} --all`, EXPLORED, 'dist/explore.cjs'),
+});
 
 /** Those that the page explains are left out. */
 function scenarioCommand() {
@@ -76,7 +80,9 @@ module.exports = {
   image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']) },
   restarts: { what: '50 reloads and 50 crashes under load', ...tests('test/slow/restarts-under-load'), env: { UDRBD_RESTARTS: '50' } },
   explore: { what: 'any two faults on all layouts', ...simulated('dist/explore.cjs', EXPLORED) },
-  operations: { what: 'any two steps, and two faults with an operation', ...simulated('scripts/explorer-runs.cjs operations --all', EXPLORED, 'dist/explore.cjs') },
+  'operations-three-disks': operationsOn('three-disks'),
+  'operations-tiebreaker': operationsOn('tiebreaker'),
+  'operations-two-disks-client': operationsOn('two-disks-client'),
   search: { what: 'an hour of the search with two faults', ...hourOfSearch('--faults 2 --operations 1') },
   'many-faults': { what: 'an hour of it with eight', ...hourOfSearch('--faults 8 --operations 2') },
   soak: {
