@@ -18,7 +18,9 @@ export function withKeptVote(peer: PeerDevice, weak: NodeMask): NodeMask {
     .filter(wantsBitmap)
     .filter(({ now }) => now.repl === ReplicationState.Off);
   const areAllHere = ((nodesOf(absent) | resource.leftDisks) & ~nodeBit(peerNodeId)) === NO_NODES;
-  const isKept = hasNode(resource.keepsVoteFor, peerNodeId) || (peer.connection.reconnect && areAllHere);
+  // A node that has just started may have forgotten disks that it left. A reloaded Primary has recalled them.
+  const knowsDisks = peer.connection.reconnect || resource.isPrimary;
+  const isKept = hasNode(resource.keepsVoteFor, peerNodeId) || (knowsDisks && areAllHere);
   return isTiebreaker && isKept ? weak & ~VOTE_IS_GONE : weak;
 }
 
