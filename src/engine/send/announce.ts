@@ -26,7 +26,7 @@ import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
 import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid, syncMetadata, outOfSyncBits, slotBits } from '../model/meta-data';
-import { type Announced, type Connection, type Device, type PeerDevice } from '../model/objects';
+import { type Announced, type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 import { peerDeviceOptions } from '../options';
@@ -116,7 +116,9 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   const unsent = peerDevice.inHandshake && hasUnsharedBlocks(peerDevice);
   const unshared = unsent || (device.primaryLostQuorum && lacksOurWrites(peerDevice));
   // A connection made while we were diskless after a crash has settled nothing about the last writes before that crash.
-  if (connection.reconnect && !unshared && !device.crashedPrimary) flags |= UUID_FLAG.RECONNECT;
+  // A client compares no disks: the flag only tells it that our disk has kept its cache.
+  const isUnsettled = device.crashedPrimary && wantsBitmap(peerDevice);
+  if (connection.reconnect && !unshared && !isUnsettled) flags |= UUID_FLAG.RECONNECT;
   // Quorum is back and this peer lacks nothing: the flag is still set only for another peer's sake.
   const kept = device.now.haveQuorum && outOfSyncBits(peerDevice) === 0;
   if (unsent || (device.primaryLostQuorum && !kept)) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;

@@ -5,6 +5,7 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   ['two-disks-client-io-error', 'unplug a b; reload c,; pull b'],
   ['tiebreaker', 'remove c, until c: Preparing; unplug b a'],
   [
