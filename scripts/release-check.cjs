@@ -1,10 +1,5 @@
 'use strict';
 // Runs every suite whole, and writes EVIDENCE.md. Fails while a step has not passed on these programs.
-//   npm run release-check               the steps that have not passed yet
-//   npm run release-check -- STEP...    these steps
-//   --page      runs nothing, and writes the page from what is recorded, also by CI
-//   --dry-run   says what would run
-//   --scenarios FOLDER [--harness PROGRAM]
 const { spawnSync } = require('node:child_process');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
@@ -13,6 +8,14 @@ const { currentRuns, hashOfPrograms, stepsOf, writeCommitted } = require('./evid
 const suites = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
+const USAGE = `usage: npm run release-check [-- STEP... OPTION...]
+Runs these steps, or all that have not passed yet. Exits with 1 while any step is open.
+  --page      runs nothing, and writes the page from what is recorded, also by CI
+  --dry-run   says what would run
+  --scenarios FOLDER [--harness PROGRAM]`;
+/** These say where files are. Any other variable of udrbd could make a step smaller than the page says. */
+const NAMES_FILES =
+  /^UDRBD_(KERNEL_MODULES|GUEST_KERNEL|EARLIER|DEBIAN|UDEV|HARNESS|PIRAEUS|REACTOR|SCENARIOS)/;
 const FORMER_NAMES = new Map([
   ['suites', Object.keys(suites).filter((name) => suites[name].ci !== undefined)],
   ['operations', Object.keys(suites).filter((name) => name.startsWith('operations-'))],
@@ -46,10 +49,31 @@ function passes(name) {
   return spawnSync(path.join(root, '.ci/run'), words, { env, stdio: 'inherit' }).status === 0;
 }
 
+function dropVariables() {
+  for (const name of Object.keys(process.env)) {
+    if (!name.startsWith('UDRBD_') || name === 'UDRBD_RELEASE' || NAMES_FILES.test(name)) continue;
+    console.error(`release-check: ${name} is ignored, so that each step runs whole`);
+    delete process.env[name];
+  }
+}
+
 function main() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }];
-  const options = { scenarios: text, harness: text, page: flag, 'dry-run': flag };
+  // Without `--` npm keeps an option, and passes it on as a variable.
+  const orFromNpm = (name) => ({ ...flag, default: process.env[`npm_config_${name}`] === 'true' });
+  const options = {
+    scenarios: text,
+    harness: text,
+    help: flag,
+    page: orFromNpm('page'),
+    'dry-run': orFromNpm('dry_run'),
+  };
   const { values, positionals } = parseArgs({ allowPositionals: true, options });
+  if (values.help) {
+    console.log(USAGE);
+    return 0;
+  }
+  dropVariables();
   // npm has changed the working directory.
   const given = (file) => path.resolve(process.env.INIT_CWD ?? '.', file);
   if (values.scenarios) process.env.UDRBD_SCENARIOS = given(values.scenarios);

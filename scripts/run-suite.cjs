@@ -19,6 +19,7 @@ function tally(run, suite, line) {
   const counted = suite.cases?.[0].exec(line);
   if (counted) run.cases += Number(counted[1] ?? 1);
   run.skipped += Number(/^Tests:.* (\d+) skipped/.exec(line)?.[1] ?? 0);
+  if (/^(FAIL|shortening )/.test(line)) run.hasFinding = true;
   // What needs outside files is a suite of its own.
   if (line.startsWith('SKIPPED') && !OUTSIDE.some((name) => line.includes(name))) run.lacks.push(line);
 }
@@ -39,11 +40,15 @@ async function execute(name, suite, words) {
       .on('line', (line) => tally(run, suite, stripVTControlCharacters(line)));
   }
   const closed = new Promise((resolve) => child.on('close', resolve));
-  run.status = (await once(child, 'exit'))[0] ?? 1;
+  const [status, signal] = await once(child, 'exit');
+  run.status = status ?? 1;
   // A process that a test has left behind may keep the pipes open.
   await Promise.race([closed, pause(30_000, undefined, { ref: false })]);
   child.stdout.destroy();
   child.stderr.destroy();
+  // A random step would stay failed for good.
+  if (/^SIG(TERM|INT|HUP)$/.test(signal) && !run.hasFinding)
+    throw new Error(`${name} was stopped by ${signal}. Nothing is recorded`);
   return run;
 }
 

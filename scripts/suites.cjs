@@ -5,7 +5,7 @@
 //   cases     the lines of output that count passed cases, and what a case is
 //   ci        the lane of .ci/run that has it; `nice` is its niceness there
 //   part      what CI runs of it, if that is not all
-//   release   variables that only the release check sets or removes
+//   release   variables that only the release check sets
 //   isRandom  each run has new seeds, so a later pass does not cancel a failure
 //   uses      all files that it runs, if that is not the whole product: only a change of these opens the step again
 //   needs     the variable that names files from outside the repository
@@ -87,7 +87,7 @@ module.exports = {
   'many-faults': { what: 'an hour of it with eight', ...hourOfSearch('--faults 8 --operations 2') },
   soak: {
     what: 'two hours of faults, reloads and crashes on real daemons', ...inBand('test/soak'), isRandom: true,
-    release: { UDRBD_SOAK_SECONDS: '3600', UDRBD_SOAK_LAYOUT: undefined, UDRBD_SOAK_FAULT: undefined },
+    release: { UDRBD_SOAK_SECONDS: '3600' },
   },
   drbd9: { what: "the kernel's DRBD 9 as the peer", ...inBand('test/kernel-peer/[^/]+$'), needs: 'UDRBD_KERNEL_MODULES' },
   piraeus: { what: 'the chart under the real Piraeus', ...inBand('test/kubernetes/cluster/piraeus'), needs: 'UDRBD_PIRAEUS' },

@@ -1,11 +1,12 @@
 'use strict';
-// The results of suites, one line a run in .evidence/HASH, where HASH is that of the programs that they ran on.
+// The results of suites, one line a run, each with the hash of the programs that it ran on.
 const { createHash } = require('node:crypto');
 const fs = require('node:fs');
 const path = require('node:path');
+const { isDeepStrictEqual } = require('node:util');
 
-/** The runs behind EVIDENCE.md, each after its hash. */
-const COMMITTED = 'scripts/evidence/runs.txt';
+/** The runs behind EVIDENCE.md, and all that this clone has seen. */
+const [COMMITTED, OF_CLONE] = ['scripts/evidence/runs.txt', '.evidence/runs.txt'];
 
 function allPrograms(root) {
   const below = (folder) =>
@@ -31,22 +32,39 @@ function hashOfPrograms(root, files = allPrograms(root)) {
   return hash.digest('hex').slice(0, 12);
 }
 
-function addRun(root, hash, run, files) {
-  if (hashOfPrograms(root, files) !== hash) throw new Error('the programs have changed during the run');
-  fs.mkdirSync(path.join(root, '.evidence'), { recursive: true });
-  fs.appendFileSync(path.join(root, '.evidence', hash), `${JSON.stringify(run)}\n`);
+const textOf = (runs) => runs.map((run) => `${JSON.stringify(run)}\n`).join('');
+const without = (runs, others) =>
+  runs.filter((run) => !others.some((other) => isDeepStrictEqual(other, run)));
+
+function keep(root, runs) {
+  fs.mkdirSync(path.dirname(path.join(root, OF_CLONE)), { recursive: true });
+  fs.appendFileSync(path.join(root, OF_CLONE), textOf(runs));
 }
 
-const linesOf = (file) => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8').match(/.+/g) : null) ?? [];
+function addRun(root, hash, run, files) {
+  if (hashOfPrograms(root, files) !== hash) throw new Error('the programs have changed during the run');
+  keep(root, [{ hash, ...run }]);
+}
+
+/** A line that cannot be read may be a failure, so it is not skipped. */
+function runsIn(root, name) {
+  const file = path.join(root, name);
+  return (fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '').split('\n').flatMap((line, index) => {
+    try {
+      return line.trim() === '' ? [] : JSON.parse(line.trim());
+    } catch {
+      throw new Error(`${name}:${index + 1}: this is no complete record. Restore the line, or delete it`);
+    }
+  });
+}
+const committedRuns = (root) => runsIn(root, COMMITTED);
 
 /** Those of this clone and the committed ones, oldest first. */
 function runsOn(root, hash) {
-  const committed = linesOf(path.join(root, COMMITTED)).filter((line) => line.startsWith(`${hash} `));
-  const lines = [
-    ...committed.map((line) => line.slice(hash.length + 1)),
-    ...linesOf(path.join(root, '.evidence', hash)),
-  ];
-  return Array.from(new Set(lines), (line) => JSON.parse(line)).sort((a, b) => a.ended - b.ended);
+  const own = runsIn(root, OF_CLONE);
+  return [...without(committedRuns(root), own), ...own]
+    .filter((run) => run.hash === hash)
+    .sort((a, b) => a.ended - b.ended);
 }
 
 /** Those that count now: each suite's on the programs that it uses. */
@@ -54,14 +72,15 @@ function currentRuns(root, suites) {
   const ofAll = hashOfPrograms(root);
   return Object.entries(suites).flatMap(([name, { uses }]) => {
     const hash = uses === undefined ? ofAll : hashOfPrograms(root, uses);
-    return runsOn(root, hash).flatMap((run) => (run.name === name ? { hash, ...run } : []));
+    return runsOn(root, hash).filter((run) => run.name === name);
   });
 }
 
 /** The build is reproducible, so another clone of the same sources can go on from these runs. */
 function writeCommitted(root, runs) {
-  const lines = runs.map(({ hash, ...run }) => `${hash} ${JSON.stringify(run)}`);
-  fs.writeFileSync(path.join(root, COMMITTED), `${lines.join('\n')}\n`);
+  // The programs may change back.
+  keep(root, without(committedRuns(root), runsIn(root, OF_CLONE)));
+  fs.writeFileSync(path.join(root, COMMITTED), textOf(runs));
 }
 
 /**
@@ -96,4 +115,4 @@ const stepsOf = (suites, runs) =>
     return { name, suite, ...outcome, isOpen: outcome.state !== 'passed' && !isExcused };
   });
 
-module.exports = { addRun, currentRuns, hashOfPrograms, runsOn, stepsOf, writeCommitted };
+module.exports = { addRun, committedRuns, currentRuns, hashOfPrograms, runsOn, stepsOf, writeCommitted };

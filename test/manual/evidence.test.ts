@@ -6,6 +6,7 @@ import path from 'node:path';
 const { pageOf, pagesOfManual, withFigures } = require('../../scripts/evidence/page.cjs');
 const {
   addRun,
+  committedRuns,
   currentRuns,
   hashOfPrograms,
   runsOn,
@@ -14,6 +15,12 @@ const {
 } = require('../../scripts/evidence/records.cjs');
 
 const root = path.join(__dirname, '../..');
+
+test('EVIDENCE.md says what the committed runs say', () => {
+  const evidence = fs.readFileSync(path.join(root, 'EVIDENCE.md'), 'utf8');
+  const steps = stepsOf(require('../../scripts/suites.cjs'), committedRuns(root));
+  expect(evidence).toBe(pageOf(/\*\* on (.*): \*/.exec(evidence)?.[1], steps));
+});
 
 test('the README and the manual have the figures of EVIDENCE.md', () => {
   const evidence = fs.readFileSync(path.join(root, 'EVIDENCE.md'), 'utf8');
@@ -82,7 +89,7 @@ test('a run counts for the same programs of a later commit, and for no others', 
     fs.mkdirSync(path.join(tree, name), { recursive: true });
   const hash = build('0.2.1', 'flush()');
   addRun(tree, hash, PASS);
-  expect(runsOn(tree, build('0.2.2', 'flush()'))).toEqual([PASS]);
+  expect(runsOn(tree, build('0.2.2', 'flush()'))).toEqual([{ hash, ...PASS }]);
   expect(runsOn(tree, build('0.2.2', ''))).toEqual([]);
   expect(() => addRun(tree, hash, PASS)).toThrow('changed during the run');
 
@@ -103,15 +110,20 @@ test('another clone goes on from the committed runs, and counts each once and in
   for (const name of ['.evidence', 'scripts/evidence'])
     fs.mkdirSync(path.join(tree, name), { recursive: true });
   const [earlier, later] = [
-    { ...PASS, ended: 1 },
-    { ...FAIL, ended: 2 },
+    { hash: 'abc', ...PASS, ended: 1 },
+    { hash: 'abc', ...FAIL, ended: 2 },
   ];
   const cloneHas = (run: object): void =>
-    fs.writeFileSync(path.join(tree, '.evidence/abc'), JSON.stringify(run));
+    fs.writeFileSync(path.join(tree, '.evidence/runs.txt'), `${JSON.stringify(run)}\r\n`);
   cloneHas(later);
-  writeCommitted(tree, [{ hash: 'abc', ...later }]);
+  writeCommitted(tree, [later]);
   expect(runsOn(tree, 'abc')).toEqual([later]);
   cloneHas(earlier);
   expect([runsOn(tree, 'abc'), runsOn(tree, 'def')]).toEqual([[earlier, later], []]);
+  // A page about other programs loses no run.
+  writeCommitted(tree, []);
+  expect(runsOn(tree, 'abc')).toEqual([earlier, later]);
+  fs.truncateSync(path.join(tree, '.evidence/runs.txt'), 5);
+  expect(() => runsOn(tree, 'abc')).toThrow('.evidence/runs.txt:1: this is no complete record');
   fs.rmSync(tree, { recursive: true });
 });
