@@ -126,8 +126,8 @@ describe('helper programs', () => {
     expect(await run(path.join(folder, 'missing'))).toEqual([0, 0]);
     expect(await run('disabled')).toEqual([0, 0]);
   });
-  test('one that was killed has the signal as its raw status', async () => {
-    expect(await run(script('kill -9 $$'))).toEqual([0, 9]);
+  test('one that was killed has failed, with the signal as its raw status', async () => {
+    expect(await run(script('kill -9 $$'))).toEqual([137, 9]);
   });
 });
 

@@ -200,6 +200,14 @@ test.each([
   }
 });
 
+test.each(['before-resync-target', 'fence-peer'])('a killed %s handler has failed', async (handler) => {
+  const file = configured(plain.replace('device', () => `handlers { ${handler} "kill -9 $$"; } device`));
+  expect(await drbdadm('alpha', ['-c', file, handler, 'r0'])).toMatchObject({
+    exit: 137,
+    stderr: expect.stringContaining('was ended by SIGKILL'),
+  });
+});
+
 test('a resource given up after a failure is told once, not on every pass', async () => {
   const set = path.join(directory, 'drbdsetup');
   fs.writeFileSync(set, '#!/bin/sh\n[ "$1" = new-minor ] && kill -9 $$\nexit 0\n', { mode: 0o755 });

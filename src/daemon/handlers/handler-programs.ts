@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { startProgram } from '../../control/program/run-to-end';
+import { shellStatus, startProgram } from '../../control/program/run-to-end';
 import { ConfiguredHandlers } from './configured-handlers';
 
 /** Programs started and not yet at an end. More only wait for each other's processor time. */
@@ -115,12 +115,12 @@ export class HandlerPrograms {
   }
 }
 
-/** A program that cannot be started raises no objection. */
+/** A program that cannot be started raises no objection; one that is killed has failed. */
 async function runHandler(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<HandlerEnd> {
   try {
     const child = startProgram(argv, { cwd: '/', env, stdio: ['ignore', 'ignore', 'inherit'] });
     const { code = 0, signal } = await child.ended;
-    return [code, signal === undefined ? code << 8 : (os.constants.signals[signal] ?? 9)];
+    return signal === undefined ? [code, code << 8] : [shellStatus({ signal }), os.constants.signals[signal]];
   } catch {
     return [0, 0];
   }

@@ -7,7 +7,7 @@ import { Patience, within } from '../execution/time-limits';
 
 /** What became of a call. */
 export interface CallResult {
-  /** Exit status; -1: killed by a signal; 256: ran out of time with its messages suppressed. */
+  /** Exit status; -1: killed by a signal, unless it is a handler; 256: ran out of time with its messages suppressed. */
   readonly code: number;
   /** Standard error, if it was held. */
   readonly errors: string;
@@ -141,7 +141,7 @@ export async function runProgram(
   settings: RunSettings,
   io: { readonly stderr: (text: string) => void; readonly env: NodeJS.ProcessEnv },
 ): Promise<CallResult> {
-  const { execa } = otherPrograms();
+  const { execa, shellStatus } = otherPrograms();
   const shown = settings.errors === 'shown';
   const running = execa(file, decodeWords(call.words), {
     stdin: 'inherit',
@@ -161,6 +161,10 @@ export async function runProgram(
   const ended = { errors, output, timedOut: false };
   if (patience.ranOut) return { ...ended, code: 256, timedOut: shown };
   if (result.exitCode !== undefined) return { ...ended, code: result.exitCode };
+  if (result.signal !== undefined && call.tool === '/bin/sh') {
+    io.stderr(`The handler was ended by ${result.signal}\n`);
+    return { ...ended, code: shellStatus({ signal: result.signal }) };
+  }
   if (result.signal !== undefined) return { ...ended, code: -1 };
   if (shown) io.stderr('Can not exec\n');
   return { ...ended, code: 20 };
