@@ -2,6 +2,7 @@
 import net from 'node:net';
 import * as nbd from '../../control/channel/nbd-exchanges';
 import { SetupError } from '../setup-error';
+import { NoVerdict } from './no-verdict';
 
 const [STRUCTURED_MAGIC, DONE] = [0x668e33ef, 1];
 const Chunk = { DATA: 1, ERRORS: 32768 } as const;
@@ -53,9 +54,9 @@ export class NbdPipeline {
     this.received(0);
     const onread = { buffer: () => this.wanted, callback: (count: number) => this.received(count) };
     this.socket = net.connect({ path, onread });
-    this.socket.on('error', (error) => this.fail(error.message));
+    this.socket.on('error', (error) => this.fail(error.message, NoVerdict));
     this.socket.on('close', () =>
-      this.fail(`${file === undefined ? 'the daemon' : 'qemu-nbd'} has closed the connection`),
+      this.fail(`${file === undefined ? 'the daemon' : 'qemu-nbd'} has closed the connection`, NoVerdict),
     );
   }
 
@@ -108,8 +109,8 @@ export class NbdPipeline {
     this.pending.get(cookie)?.resolve(payload);
     this.pending.delete(cookie);
   }
-  private fail(reason: string): void {
-    this.failure ??= new SetupError(this.file === undefined ? reason : `${this.file}: ${reason}`);
+  private fail(reason: string, Kind = SetupError): void {
+    this.failure ??= new Kind(this.file === undefined ? reason : `${this.file}: ${reason}`);
     this.socket.destroy();
     for (const { reject } of this.pending.values()) reject(this.failure);
     this.pending.clear();

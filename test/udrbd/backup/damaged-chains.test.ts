@@ -1,5 +1,5 @@
 /** Chains that qemu-io has written, larger than the slice that one backup reads back. */
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { checkBasis } from '../../../src/udrbd/backup/chain/basis';
@@ -91,6 +91,32 @@ withQemu(
     expect(await check(2)).toMatch(/is damaged/);
   },
 );
+
+withQemu.each([
+  ['qemu-img', 'kill -9 $$', 'qemu-img was ended by SIGKILL'],
+  ['qemu-nbd', 'kill -9 $$', 'qemu-nbd was ended by SIGKILL'],
+  ['qemu-img', 'echo "$*: Cannot allocate memory" >&2; exit 1', 'Cannot allocate memory'],
+])('a check judges no point if %s does this: %s', (program, script, message) => {
+  const [chain, programs] = [chainOf(0, 1), storage.folder()];
+  chain.noteDamage(chain.latest(), 'found earlier');
+  fs.writeFileSync(path.join(programs, program), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+  const { status, stderr } = spawnSync(
+    path.join(__dirname, '../../../bin/udrbd'),
+    ['backup', '--check', chain.folder],
+    {
+      env: { ...process.env, PATH: `${programs}:${process.env.PATH}` },
+      encoding: 'utf8',
+    },
+  );
+  expect(chain.points().map((point) => chain.damageOf(point))).toEqual([undefined, 'found earlier']);
+  expect([status, stderr]).toEqual([1, expect.stringContaining(message)]);
+});
+
+withQemu('a file that qemu does not recognise is damaged', async () => {
+  const chain = chainOf(0, 1);
+  fs.writeFileSync(chain.imageOf(chain.latest(), 0), 'none', { flag: 'r+' });
+  expect(numbers(await checkChain(chain))).toEqual([2]);
+});
 
 test('pieces of any length that are under way share no memory', async () => {
   const window = new Window();

@@ -1,5 +1,6 @@
 /** Reads every point of a chain, and leaves a note at those that cannot be restored. */
 import { SetupError } from '../../setup-error';
+import { NoVerdict } from '../no-verdict';
 import { type Chain } from './chain';
 import { problemOf, readChecksum, readLayers, wrongChecksum } from './read-points';
 
@@ -25,7 +26,11 @@ export async function checkChain(
 ): Promise<readonly string[]> {
   const [found, failed] = [new Map<string, string>(), new Array<string>()];
   for (const point of chain.points()) {
-    const problem = await problemOf(() => checkPoint(chain, point, found));
+    const problem = await problemOf(() => checkPoint(chain, point, found)).catch((error: unknown) => {
+      throw error instanceof NoVerdict
+        ? new NoVerdict(`could not check ${point}: ${error.message}. Put that right, and try again`)
+        : error;
+    });
     chain.noteDamage(point, problem);
     if (problem !== undefined) failed.push(point);
     onChecked?.(point, problem);

@@ -2,11 +2,12 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { failureOf, runNow, startProgram } from '../../../control/program/run-to-end';
+import { type Exit, failureOf, runNow, startProgram } from '../../../control/program/run-to-end';
 import { isInstalled } from '../../join/programs';
 import { pause } from '../../join/resource-state';
 import { SetupError } from '../../setup-error';
 import { NbdPipeline } from '../nbd-pipeline';
+import { NoVerdict } from '../no-verdict';
 
 /** Its flags are the number of the file in the chain that has the range, from 1; 0 if none has. */
 export const DEPTH_CONTEXT = 'qemu:allocation-depth';
@@ -19,11 +20,21 @@ export function requireQemu(): void {
     throw new SetupError(`a chain of backups needs ${missing}: install the package qemu-utils or qemu-img`);
 }
 
+const OF_THIS_HOST = /Permission denied|Cannot allocate memory|Too many open files|Failed to (get .* )?lock/;
+
+/** Only qemu's own complaint about a file counts against that file. */
+function qemuError(program: string, { code, signal }: Exit, text: string): SetupError {
+  if (signal !== undefined) return new NoVerdict(`${program} was ended by ${signal}`);
+  return code === 1 && text.includes('.qcow2') && !OF_THIS_HOST.test(text)
+    ? new SetupError(text)
+    : new NoVerdict(text);
+}
+
 function qemuImg(...words: readonly string[]): string {
-  const { exitCode, stdout, stderr, error } = runNow(['qemu-img', ...words], { maxBuffer: Infinity });
-  if (exitCode !== 0)
-    throw new SetupError(error?.message ?? (stderr.trim() || `qemu-img ${words[0]} has failed`));
-  return stdout;
+  const { exitCode, signal, stdout, stderr, error } = runNow(['qemu-img', ...words], { maxBuffer: Infinity });
+  if (exitCode === 0) return stdout;
+  const text = error?.message ?? (stderr.trim() || `qemu-img ${words[0]} exited with ${exitCode}`);
+  throw qemuError('qemu-img', signal === undefined ? { code: exitCode } : { signal }, text);
 }
 
 /** `backing`: a file in the same folder. Small clusters keep scattered changes small. */
@@ -69,14 +80,16 @@ export class ServedImage {
     const child = startProgram(['qemu-nbd', ...options, '-k', socket, path.resolve(file)], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
-    const ended = failureOf(child, 'qemu-nbd');
-    let outcome: string | undefined;
-    void ended.then((problem) => (outcome = problem ?? 'qemu-nbd has ended'));
+    const ended = failureOf(child, 'qemu-nbd').then(async (text) =>
+      text === undefined ? undefined : qemuError('qemu-nbd', await child.ended, text),
+    );
+    let outcome: SetupError | undefined;
+    void ended.then((problem) => (outcome = problem ?? new NoVerdict('qemu-nbd has ended')));
     try {
       for (; ; await pause(2)) {
         const image = await NbdPipeline.open(socket, context, file).catch(() => undefined);
         if (image !== undefined) return new ServedImage(image, ended);
-        if (outcome !== undefined) throw new SetupError(outcome);
+        if (outcome !== undefined) throw outcome;
       }
     } finally {
       fs.rmSync(folder, { recursive: true, force: true });
@@ -84,12 +97,12 @@ export class ServedImage {
   }
   private constructor(
     readonly image: NbdPipeline,
-    private readonly ended: Promise<string | undefined>,
+    private readonly ended: Promise<SetupError | undefined>,
   ) {}
 
   async close(): Promise<void> {
     await this.image.close();
     const problem = await this.ended;
-    if (problem !== undefined) throw new SetupError(problem);
+    if (problem !== undefined) throw problem;
   }
 }

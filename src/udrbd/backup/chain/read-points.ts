@@ -2,6 +2,7 @@
 import { SetupError } from '../../setup-error';
 import { Checksum } from '../checksum';
 import { type NbdPipeline } from '../nbd-pipeline';
+import { NoVerdict } from '../no-verdict';
 import { piecesOf, Window } from '../pieces';
 import { Progress } from '../progress';
 import { DEPTH_CONTEXT, ServedImage } from './qcow2';
@@ -73,13 +74,13 @@ export const readLayers = (files: readonly string[], before: string | undefined)
 export const wrongChecksum = (name: string): string =>
   `${name} is damaged, or was changed after the backup: its checksum is wrong`;
 
-/** Why `check` has failed, if it has. */
+/** What `check` has found wrong. Throws if it could not run. */
 export async function problemOf(check: () => unknown): Promise<string | undefined> {
   try {
     await check();
     return undefined;
   } catch (error) {
-    if (!(error instanceof SetupError)) throw error;
+    if (!(error instanceof SetupError) || error instanceof NoVerdict) throw error;
     return error.message;
   }
 }

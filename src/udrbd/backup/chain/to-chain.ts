@@ -12,6 +12,7 @@ import { roughSize } from '../../sparse-files';
 import { type Description, type VolumeDescription } from '../description';
 import { type Destination } from '../destination';
 import { type Moment, newCheckpoint, type Wishes } from '../moment';
+import { NoVerdict } from '../no-verdict';
 import { readImage } from '../read-image';
 import { FlushedFile, spaceWatch, syncFolder } from '../stable-files';
 import { type Subject } from '../subject';
@@ -109,7 +110,13 @@ export class ToChain implements Destination {
     if (point === undefined) return 'it is the first in this folder';
     const described = this.last?.volumes.find((one) => one.volume === volume);
     if (described?.link === undefined) return 'the last backup does not have this volume';
-    const problem = await problemOf(() => checkBasis(this.chain, point, described, this.sumsOf(volume)));
+    const problem = await problemOf(() =>
+      checkBasis(this.chain, point, described, this.sumsOf(volume)),
+    ).catch((error: unknown) => {
+      // A file that makes qemu crash must not stop all further backups.
+      if (error instanceof NoVerdict) return error.message;
+      throw error;
+    });
     if (problem !== undefined) return `${UNUSABLE}${problem}`;
     return { file: this.chain.imageOf(point, volume), checkpoint: described.link.checkpoint };
   }
