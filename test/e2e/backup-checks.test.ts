@@ -131,6 +131,23 @@ test('a restore says what it waits for', async () => {
   await restore.ends(0);
 });
 
+test('a volume takes one restore at a time, and a killed one is not in the way', async () => {
+  fs.writeFileSync(path.join(folder, 'file'), Buffer.alloc(MiB, 8));
+  // More than a pipe holds and less than a piece: the first one has begun to read, and has not opened the device.
+  const script = `mkfifo pipe; udrbd restore --yes r0/0 - < pipe & exec 3> pipe; head -c 512K file >&3
+    udrbd restore --yes r0/0 file; same=$?; udrbd restore --yes r0/1 file; other=$?
+    kill -9 $!; wait; udrbd restore --yes r0/0 file; echo "codes $same $other $?"`;
+  await succeeds('alpha', script, /another restore of r0\/0 is running on alpha[^]*codes 1 0 0/);
+});
+
+test('a restore names a peer that has lost its disk', async () => {
+  fs.writeFileSync(path.join(folder, 'file'), Buffer.alloc(MiB, 9));
+  await lab.drbdadm('beta', 'detach', 'r0/0');
+  await until('alpha knows it', async () => (await lab.on('alpha', 'status')).includes('peer-disk:Diskless'));
+  await succeeds('alpha', 'udrbd restore --yes r0/0 file', /Warning: beta \(Diskless\) will have it only/);
+  await lab.drbdadm('beta', 'attach', 'r0/0');
+});
+
 withPrograms('promtool')('the alert fires when no host has had a good backup for two nights', () => {
   const series = (name: string, instance: string, hour: number) => ({
     series: `udrbd_backup_last_success_timestamp_seconds{name="${name}",volume="0",instance="${instance}"}`,

@@ -2,7 +2,7 @@
 import path from 'node:path';
 import { Command } from 'commander';
 import { type PeerDeviceSnapshot } from '../../../control/contract/snapshot';
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState, diskStateName, Role } from '../../../control/contract/states';
 import { drbdadm } from '../../../control/diagnosis/commands';
 import { isConnected, listed, peerName } from '../../../control/diagnosis/finding';
 import { say } from '../../../lab/say';
@@ -13,9 +13,11 @@ import { checkChain } from '../chain/check-chain';
 import { originOf } from '../description';
 import { sayingIfInterrupted } from '../interruption';
 import { usersText } from '../mounts';
+import { NoVerdict } from '../no-verdict';
 import { SECTOR, type Subject, subjectOf } from '../subject';
 import { checkForm, checkImages, checkReading, Damaged, limitOfCheck, type Reading } from './check-image';
 import { type Part } from './image-source';
+import { lockVolumes } from './lock-volumes';
 import { VolumeRestore } from './restore-volume';
 import { openBackup, type StoredBackup, type StoredImage } from './stored-backup';
 import { WaitNotice } from './wait-notice';
@@ -136,7 +138,7 @@ async function checkFirst(
     await checks.run(() => checkImages(backup, images, check));
   } catch (error) {
     const { chain } = backup;
-    if (!(error instanceof SetupError) || chain === undefined) throw error;
+    if (!(error instanceof SetupError) || error instanceof NoVerdict || chain === undefined) throw error;
     say(2, `${error.message}. Checking the other points.`);
     const failed = await checkChain(chain);
     const good = chain.points().findLast((point) => !failed.includes(point));
@@ -178,8 +180,15 @@ async function peersBehind({ control, resource, devices }: Subject): Promise<rea
   const [now] = await control.dump(resource.name);
   const lacks = ({ volume, info }: PeerDeviceSnapshot): boolean =>
     devices.some((device) => device.volume === volume) &&
-    ![DiskState.UpToDate, DiskState.Diskless].some((state) => state === info.disk);
-  return (now?.connections ?? []).filter(({ peerDevices }) => peerDevices.some(lacks)).map(peerName);
+    info.disk !== DiskState.UpToDate &&
+    !(info.disk === DiskState.Diskless && info.intentionalDiskless === true);
+  return (now?.connections ?? []).flatMap((peer) => {
+    const disk = peer.peerDevices.find(lacks)?.info.disk;
+    if (disk === undefined) return [];
+    return disk === DiskState.Diskless || disk === DiskState.Failed
+      ? `${peerName(peer)} (${diskStateName(disk)})`
+      : peerName(peer);
+  });
 }
 
 async function restore(name: string, given: string, options: RestoreOptions): Promise<void> {
@@ -188,6 +197,7 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
       'standard input holds the image, so nobody can be asked: look with --dry-run, then give --yes',
     );
   const subject = await subjectOf(name);
+  if (options.dryRun !== true) lockVolumes(subject);
   await mustBeFree(subject);
   const backup = await openBackup(given, options.unchecked);
   const [notice, checks] = [new WaitNotice(subject, backup.stream), new Checks(options.unchecked === true)];
