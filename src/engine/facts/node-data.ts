@@ -166,14 +166,16 @@ function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
   return hadIt || peerUuid === 0n;
 }
 
-/** Our own disk, detached or being resynced, may have the exposed UUID. */
+/** Our own disk, failed, detached or being resynced, may have the exposed UUID. */
 function mayOwnDiskBeCurrent(device: Device, report: PeerUuids): boolean {
   const { exposedUuid, resource } = device;
-  const { lastDiskUuid } = device.known;
+  const isExposed = (uuid: bigint): boolean => uuid !== 0n && standsForExposed(device, uuid);
   const reported = reportedBitmapUuid(report, resource.nodeId);
   if (readBitmapUuid(reported) !== 'behind') return true;
-  // The peer missed the end of a resync: its bitmap UUID is older than what our disk holds.
-  return lastDiskUuid !== 0n && standsForExposed(device, lastDiskUuid) && !sameUuid(reported, exposedUuid);
+  // The peer has not reported the end of a resync: its bitmap UUID is older than what our disk holds.
+  return (
+    [currentUuidOf(device), device.known.lastDiskUuid].some(isExposed) && !sameUuid(reported, exposedUuid)
+  );
 }
 
 // --- the disk that a Primary has lost

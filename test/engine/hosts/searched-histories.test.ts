@@ -737,3 +737,13 @@ test('an invalidated disk whose source fails at once gets all blocks from the th
   expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
   expect(trace.find((line) => line.includes('Began resync'))).toMatch(/ c .* b: .*SyncTarget.*1056 bits/);
 });
+
+test.each(['refuse-writes', 'pull', 'hang'])(
+  'a node that was promoted during its resync creates a new UUID when its disk fails (%s)',
+  (fault) => {
+    const steps =
+      'load seed=112 writers=4 burst=6 later=2 flushes=0.03 reads=0.4 sectors=40; slow-disk a 2.4,; lag a b 13,; lag a c 9 control,; lag c a 20 data,; jitter c a 20,; down c; stop-service; up c; start-service; down c; up c, until completion 2; wait, 110 ms; down a, 0.068 ms; crash b; up a, until completion 2; down c,; crash b';
+    const history = [...(layouts.get('two-disks-client') ?? []), steps, `${fault} a`];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);
