@@ -195,7 +195,7 @@ test('it ends what a verify has found', async () => {
   rot('beta', 9);
   await lab.drbdadm('alpha', 'verify', 'r0:beta');
   await lab.untilLogged('beta', /Online verify found/);
-  await lab.until(...well);
+  await lab.until('replication=Established');
   expect((await run('alpha', 'drbdadm why r0')).stdout).toContain('udrbd scrub');
   expect((await run('alpha', 'udrbd scrub r0 --repair')).status).toBe(0);
   await lab.until(...well);
