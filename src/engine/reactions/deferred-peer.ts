@@ -255,7 +255,8 @@ function startRunning(peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
   if (goesTo(peer, 'repl', ReplicationState.VerifyS)) startVerify(peerDevice);
   if (enters(peer, isSync)) {
-    settleDifferences(peerDevice);
+    // The waiting sources of a full sync do not know of it. They are told when the first one begins.
+    if (!goes(peer, 'repl', Established, ReplicationState.PausedSyncT)) settleDifferences(peerDevice);
     beginResync(peerDevice);
   }
   if (goesTo(peer, 'peerReplication', true)) announcePeerReplication(peerDevice);
