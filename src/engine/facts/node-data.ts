@@ -98,6 +98,10 @@ export function isOnlyCurrentDisk(device: Device): boolean {
 export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
   !getsBitsOnly(repl) && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
 
+/** A peer reports the current UUID itself as the bitmap UUID of a node that was sent it, and has not been compared since. */
+const provesOlder = (reported: bigint, current: bigint): boolean =>
+  readBitmapUuid(reported) === 'behind' && !sameUuid(reported, current);
+
 /** The node may have our current UUID despite its older bitmap UUID: unnoticed, by its own or a peer's report, or as no bit is set for it. */
 function mayHaveCaughtUp(device: Device, node: number): boolean {
   if (hasNode(device.known.mayBeOnCurrent, node)) return true;
@@ -112,7 +116,7 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
     (other) =>
       other.now.repl === ReplicationState.Established &&
       reportsUuid(other, currentUuid) &&
-      readBitmapUuid(other.uuids?.bitmapUuids[node]) !== 'behind',
+      !provesOlder(reportedBitmapUuid(other.uuids, node), currentUuid),
   );
 }
 
@@ -151,10 +155,7 @@ function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeDat
   const reported = reports.map((report) => reportedBitmapUuid(report, peer.peerNodeId));
   const isBehind = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind';
   if (!wantsBitmap(peer)) return reported.every(isBehind) ? 'older' : 'none';
-  // A peer that has never met this node has a bitmap UUID for it, although the node got the exposed UUID from us.
-  return reported.every((uuid) => isBehind(uuid) && !sameUuid(uuid, peer.device.exposedUuid))
-    ? 'older'
-    : 'maybe-current';
+  return reported.every((uuid) => provesOlder(uuid, peer.device.exposedUuid)) ? 'older' : 'maybe-current';
 }
 
 /** The peer was lost, or lost its disk, and may have the exposed UUID. A sync target reports its source's UUID, and may have it by now. */

@@ -74,6 +74,9 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     } else if (atSource === 'in-sync' || differs || isOnCurrent(device.peerDeviceOf(node), uuids)) {
       if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, 0n);
       noteCalledInSync(device, node);
+    } else if (sameUuid(uuidAt(uuids.bitmapUuids, node), uuids.currentUuid)) {
+      // The node was sent the source's UUID, so an older bitmap UUID would wrongly prove that it is behind.
+      if (bitmapUuid !== 0n) setBitmapUuidWithHistory(device, node, uuids.currentUuid);
     } else if (bitmapUuid === 0n && !goesBack && !keepsItsUuid) {
       // A slot that already has an older bitmap UUID keeps it, as in the recorded kernel module.
       setBitmapUuid(device, node, peerDevice.known.rsStartUuid);

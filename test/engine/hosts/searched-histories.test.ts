@@ -5,6 +5,10 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  [
+    'three-disks',
+    'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
+  ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   ['two-disks-client-io-error', 'unplug a b; reload c,; pull b'],
   ['tiebreaker', 'remove c, until c: Preparing; unplug b a'],
