@@ -103,6 +103,23 @@ onMachine(
     }),
 );
 
+onMachine('a program that opens /dev/loopN holds the device only if it stays', () =>
+  DeviceLab.run(
+    '--hosts 1 --size 16M',
+    async (lab) => {
+      const loop = '/dev/$(basename $(readlink /sys/dev/block/$(stat -c %Hr:%Lr $A)))';
+      // As `losetup -f` does when the daemon has taken the free device first.
+      const passing = `exec 3<>${loop}; sleep 0.5 & exec 3>&-`;
+      await lab.sh(`on alpha drbdadm primary r0; ${passing}; on alpha drbdadm secondary r0`);
+      await lab.sh(`${passing}; on alpha drbdadm down r0 && on alpha drbdadm up r0`);
+      expect(lab.log('alpha')).not.toContain('auto-promote');
+      const staying = `on alpha drbdadm primary r0; exec 3<>${loop}; on alpha drbdadm secondary r0 3>&-`;
+      expect(await lab.refused(staying)).toMatch(/held open.*opened by bash /s);
+    },
+    { UDRBD_BLOCK_DRIVER: 'loop' },
+  ),
+);
+
 onMachine(
   'every node is there after up while others ask for the state; lab down leaves no mount',
   async () => {

@@ -164,7 +164,7 @@ export class DeviceRequests implements TransferServer {
     const holder =
       holders.find((one) => one.write) ?? holders.find(({ command }) => !isUdev(command)) ?? holders[0];
     this.nameOpener(holder ?? mounter ?? { command: 'kernel', pid: 0 });
-    const write = changes || holder?.write === true;
+    const write = changes || (holder?.write === true && !holder.isByLoopName);
     const isBlocked = this.owner.obstacle() !== undefined;
     const again = this.recentRefusal();
     if (again !== undefined && write && isBlocked) return this.refuseWaiting(again);

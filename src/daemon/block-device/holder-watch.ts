@@ -11,7 +11,7 @@ import { type ServedDevice } from './served-device';
 const AFTER_CLOSE = 4;
 const LOOK = 40;
 const LONGEST_LOOK = 400;
-/** Milliseconds that a look waits for the kernel or the engine. */
+/** Milliseconds that a look waits for the kernel, the engine or a close. */
 const PATIENCE = 2_000;
 const STEP = 5;
 
@@ -90,12 +90,11 @@ export class HolderWatch {
     const unsure = afresh ? quiet : await this.withoutKnownHolder(quiet);
     if (unsure.length === 0) return;
     const before = unsure.map(({ requests: { changes }, opens }) => ({ changes, opens }));
-    const devices = unsure.map(({ block }) => block.device ?? -1);
-    const found = await inTime<Holder[][]>(this.services.findHolders(devices), [], SEARCH_PATIENCE);
+    const found = await this.search(unsure);
     const settle = async (served: ServedDevice, index: number): Promise<void> => {
       const [holders, { changes = -1, opens } = {}] = [found[index], before[index]];
       if (holders === undefined) return;
-      await this.settle(served, usersAmong(holders), changes);
+      await this.settle(served, holders, changes);
       // Who opened it during the search may have been missed.
       if (served.opens !== opens)
         void this.inTurn(() =>
@@ -106,6 +105,17 @@ export class HolderWatch {
         );
     };
     await Promise.all(unsure.map(settle));
+  }
+  /** The users of each device. A new one that has opened it as `/dev/loopN` gets some time to close it again. */
+  private async search(served: readonly ServedDevice[]): Promise<(readonly Holder[])[]> {
+    const devices = served.map(({ block }) => block.device ?? -1);
+    const mayClose = (holder: Holder | undefined, index: number): boolean =>
+      holder?.isByLoopName === true && holder.pid !== served[index]?.holder?.pid;
+    for (const deadline = performance.now() + PATIENCE; ; await pause(LOOK)) {
+      const found = await inTime<Holder[][]>(this.services.findHolders(devices), [], SEARCH_PATIENCE);
+      const users = found.map(usersAmong);
+      if (!users.map(writerOrFirst).some(mayClose) || performance.now() > deadline) return users;
+    }
   }
   private async withoutKnownHolder(devices: readonly ServedDevice[]): Promise<readonly ServedDevice[]> {
     // Behind a remembered reader there may be a writer.
@@ -147,6 +157,9 @@ export class HolderWatch {
   }
 }
 
+const writerOrFirst = (holders: readonly Holder[]): Holder | undefined =>
+  holders.find(({ write }) => write) ?? holders[0];
+
 /** A writer if there is one. /proc does not show every user, so the kernel is asked whether the device is claimed. */
 async function strongestHolder(
   served: ServedDevice,
@@ -154,7 +167,7 @@ async function strongestHolder(
   services: Services,
 ): Promise<Holder | undefined> {
   const { requests, block } = served;
-  const seen = holders.find(({ write }) => write) ?? holders[0];
+  const seen = writerOrFirst(holders);
   const isExplained = holders.some(({ write, mountPoint }) => write || mountPoint !== undefined);
   const matters = seen === undefined ? requests.isOpen : requests.isWritable;
   if (isExplained || !matters || block.device === undefined) return seen;

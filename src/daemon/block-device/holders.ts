@@ -11,6 +11,11 @@ export interface Holder {
   readonly nonBlocking: boolean;
   /** Of a process that has it open. */
   readonly fd?: string;
+  /**
+   * Opened as `/dev/loopN`, so perhaps not as a volume at all: by a program that lists loop devices, or that was
+   * offered the same free one as the daemon. losetup and mount keep that open for writing while they wait to try again.
+   */
+  readonly isByLoopName?: true;
   /** Of a mounted file system, as its mount namespace names it. */
   readonly mountPoint?: string;
 }

@@ -27,6 +27,14 @@ function list(directory: string): readonly string[] {
     return [];
   }
 }
+function isLoopName(link: string): boolean {
+  try {
+    return /\/loop\d+$/.test(fs.readlinkSync(link));
+  } catch {
+    // Closed meanwhile: this answer makes the caller search again.
+    return true;
+  }
+}
 
 const allPids = (): readonly number[] =>
   list('/proc')
@@ -54,7 +62,8 @@ function descriptor(pid: number, fd: string, match: Match): [KernelDevice, Holde
   const bits = Number.parseInt(flags ?? '0', 8);
   if (flags === undefined || (bits & O_PATH) !== 0) return undefined;
   const [write, nonBlocking] = [(bits & O_ACCMODE) !== 0, (bits & O_NONBLOCK) !== 0];
-  return [device, { command: commandOf(pid) ?? '?', pid, write, nonBlocking, fd }];
+  const holder = { command: commandOf(pid) ?? '?', pid, write, nonBlocking, fd };
+  return [device, isLoopName(`/proc/${pid}/fd/${fd}`) ? { ...holder, isByLoopName: true } : holder];
 }
 const descriptorsOf = (pid: number, match: Match): [KernelDevice, Holder][] =>
   list(`/proc/${pid}/fd`).flatMap((fd) => {
