@@ -253,6 +253,22 @@ describe('a stream', () => {
       close();
     });
   });
+  test('large writes from one buffer arrive as they were, while another stream uses the pool of copies', async () => {
+    const [stalled, flowing] = [await pair(), await pair()];
+    const [bytes, sent] = [Buffer.alloc(300_000), [] as Buffer[]];
+    const other = receive(flowing.two);
+    for (let i = 1; i <= 40; i++) {
+      stalled.one.write(bytes.fill(i));
+      sent.push(Buffer.from(bytes));
+      flowing.one.write(bytes.fill(0));
+      await other.wait(() => other.bytes.length === i * bytes.length);
+    }
+    const received = receive(stalled.two);
+    await received.wait(() => received.bytes.length === other.bytes.length);
+    expect(received.bytes.equals(Buffer.concat(sent))).toBe(true);
+    expect(other.bytes.equals(Buffer.alloc(other.bytes.length))).toBe(true);
+    for (const { close } of [stalled, flowing]) close();
+  });
   test('end sends what is queued; the peer is told once, without error', async () => {
     const { one, two, close } = await pair();
     const received = receive(two);

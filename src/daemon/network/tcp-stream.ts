@@ -41,7 +41,15 @@ function takePiece(): Buffer {
   joined.set(piece.buffer, piece);
   return piece;
 }
+/** Pooled memory with copies of large pieces. Fresh memory would cost several times the copy. */
+const copies = new WeakSet<ArrayBufferLike>();
+function copyOf(bytes: Uint8Array): Uint8Array {
+  const copy = pooledCopy(bytes);
+  copies.add(copy.buffer);
+  return copy;
+}
 function giveBack({ buffer }: Uint8Array): void {
+  if (copies.delete(buffer)) return giveBackCopy(new Uint8Array(buffer));
   const piece = joined.get(buffer);
   if (piece !== undefined && spare.length < SPARE_PIECES) spare.push(piece);
 }
@@ -50,8 +58,6 @@ interface Waiting {
   readonly bytes: Uint8Array;
   /** Holds them, unless they are ours. */
   readonly slab: Slab | undefined;
-  /** A copy in pooled memory. */
-  readonly pooled?: boolean;
 }
 
 /** Headers and acknowledgements are copied faster in a loop than by a call. */
@@ -164,7 +170,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   write(bytes: Uint8Array): void {
     if (this.closed || this.ending || bytes.length === 0) return;
     this.ask(bytes.length);
-    if (bytes.length >= LARGE) this.push(new Uint8Array(bytes));
+    if (bytes.length >= LARGE) this.push(copyOf(bytes));
     else this.append(bytes);
   }
   writeShared(bytes: Uint8Array): void {
@@ -259,9 +265,9 @@ export class TcpStream implements ByteStream, RoundEnd {
   }
   /** Shared bytes must not wait, for their owner will use them for something else; unless they lie in a slab. */
   private readonly own = (piece: Uint8Array): Waiting => {
-    if (joined.has(piece.buffer)) return { bytes: piece, slab: undefined };
+    if (joined.has(piece.buffer) || copies.has(piece.buffer)) return { bytes: piece, slab: undefined };
     const slab = this.slabs?.hold(piece);
-    return slab === undefined ? { bytes: pooledCopy(piece), slab, pooled: true } : { bytes: piece, slab };
+    return { bytes: slab === undefined ? copyOf(piece) : piece, slab };
   };
   /** Returns what the kernel did not take. */
   private writeDirectly(pieces: readonly Uint8Array[]): Waiting[] {
@@ -284,8 +290,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   private readonly onWritten = (): void => {
     const piece = this.written.shift();
     if (piece !== undefined) {
-      if (piece.pooled === true) giveBackCopy(piece.bytes);
-      else giveBack(piece.bytes);
+      giveBack(piece.bytes);
       if (piece.slab !== undefined) this.slabs?.release(piece.slab);
     }
     this.tellIfDrained();
