@@ -82,7 +82,7 @@ async function choose(
   const start = Date.now();
   const peers: Waited[] = [];
   for (const { peerNodeId, name, peerDevices } of resource.connections) {
-    for (const { volume } of peerDevices) {
+    for (const { volume, info } of peerDevices) {
       const reply = await askEngine(connection, {
         command: 'get-timeout-type',
         resource: resource.name,
@@ -96,7 +96,8 @@ async function choose(
       timeouts = harmonised(timeouts, (text) => invocation.io.stderr(text));
       const seconds = timeoutOf(timeouts, reply.timeoutType ?? TimeoutType.Default);
       const deadline = seconds === 0 ? undefined : start + seconds * 1000;
-      peers.push({ connectionName: name, peerNodeId, volume, deadline, done: false });
+      const done = isReached(invocation, info.replication);
+      peers.push({ connectionName: name, peerNodeId, volume, deadline, done });
     }
   }
   return { peers, timeouts };
@@ -200,7 +201,9 @@ function listen(
         finish(error.kind === 'closed' ? 121 : 5);
       },
     };
-    connection.events(true, reader);
+    // Events begin with the state of all resources, which `wait-connect all` would read once for each.
+    if (peers.every(({ done }) => done)) finish(0);
+    else connection.events(true, reader);
   });
 }
 
