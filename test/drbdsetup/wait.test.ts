@@ -7,7 +7,7 @@ import { goldenSnapshots } from './golden-state';
 const quiet = ['--wfc-timeout=0', '--degr-wfc-timeout=0'];
 const offline = { peer_repl_state: 9, peer_disk_state: 7 };
 
-function engineWith(connection = 8): FakeEngine {
+function engineWith(connection = 8, info = offline): FakeEngine {
   const engine = new FakeEngine();
   engine.snapshots = goldenSnapshots({
     resources: [
@@ -22,8 +22,8 @@ function engineWith(connection = 8): FakeEngine {
           name: `peer${peer}`,
           info: { conn_connection_state: connection, conn_role: 0 },
           pds: [
-            { vol: 0, info: offline },
-            { vol: 1, info: offline },
+            { vol: 0, info },
+            { vol: 1, info },
           ],
         })),
       },
@@ -106,6 +106,14 @@ describe('wait-connect and wait-sync', () => {
     engine.live = events.map((event, index) => [index + 1, event] as const);
     const patience = outcome === 'waits' ? 200 : undefined;
     expect(await waits(engine, [command, 'r0', ...args, ...quiet], patience)).toBe(outcome);
+  });
+
+  it('does not read the state of all resources when its own peers are there', async () => {
+    const engine = engineWith(ConnectionState.Connected, { ...offline, peer_repl_state: SyncSource });
+    engine.live = [[1, replication(1, 0, SyncSource)]];
+    expect(await waits(engine, ['wait-connect-resource', 'r0', ...quiet], undefined)).toBe(0);
+    expect(engine.live).toHaveLength(1);
+    expect(await waits(engine, ['wait-sync-resource', 'r0', ...quiet], 200)).toBe('waits');
   });
 
   it('end with 5 when time is up, and say how they read the three timeouts', async () => {
