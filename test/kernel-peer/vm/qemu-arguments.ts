@@ -1,4 +1,5 @@
 /** The command line of QEMU. Software emulation only: CI has no KVM. */
+import fs from 'node:fs';
 
 export const QEMU = 'qemu-system-x86_64';
 /** QEMU inherits the monitor's socket as this file descriptor, and the control ports as the following ones. */
@@ -28,6 +29,16 @@ const QUICK =
   'quiet nokaslr norandmaps mitigations=off random.trust_cpu=on cryptomgr.notests audit=0 8250.nr_uarts=1';
 
 const HOST_FILES = 'local,path=/,mount_tag=host,security_model=none,readonly=on,multidevs=remap';
+
+/**
+ * The guest reads this machine's time stamp counter, whose MHz are half the BogoMIPS. Left to measure that rate on a busy
+ * machine, one guest in 25 gets a clock that is many times too fast, and time limits in it run out.
+ */
+function clockRate({ countsInstructions }: Hardware): string {
+  if (countsInstructions || process.arch !== 'x64') return '';
+  const bogoMips = /^bogomips\s*: ([\d.]+)/m.exec(fs.readFileSync('/proc/cpuinfo', 'utf8'))?.[1];
+  return bogoMips === undefined ? '' : `tsc_early_khz=${Math.round(Number(bogoMips) * 500)}`;
+}
 
 function controlPorts(): readonly string[] {
   return Array.from({ length: CONTROL_PORTS }, (_, index) => index + 1).flatMap((port) => [
@@ -63,7 +74,14 @@ export function qemuArguments(hardware: Hardware, kernel: string, initramfs: str
     ],
     ...(hardware.countsInstructions ? ['-icount', 'shift=0'] : []),
     ...['-nodefaults', '-no-user-config', '-no-reboot', '-display', 'none', '-serial', 'stdio'],
-    ...['-kernel', kernel, '-initrd', initramfs, '-append', `${QUICK} ${PATIENT} ${parameters}`],
+    ...[
+      '-kernel',
+      kernel,
+      '-initrd',
+      initramfs,
+      '-append',
+      `${QUICK} ${PATIENT} ${clockRate(hardware)} ${parameters}`,
+    ],
     ...['-chardev', `socket,id=monitor,fd=${MONITOR_FD}`, '-mon', 'chardev=monitor,mode=readline'],
     ...['-device', 'virtio-serial-pci', ...controlPorts()],
     ...[
