@@ -114,7 +114,8 @@ const equalsFull = (host: string, round: number): string =>
 onMachine(
   `each point of two chains of ${POINTS} under pgbench, with resyncs, crashes, power cuts and a resize, equals a full backup`,
   () =>
-    DeviceLab.run('--volumes 2 --size 256M', async (lab) => {
+    // Beside pgbench a resync is only sure of c-min-rate, whose default needs 17 minutes for a volume.
+    DeviceLab.run('--volumes 2 --size 256M --option c-min-rate=10M', async (lab) => {
       const sh = (script: string): Promise<string> => lab.sh(`${FUNCTIONS}\n${script}`);
       try {
         await sh(SET_UP);
