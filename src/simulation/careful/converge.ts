@@ -1,4 +1,5 @@
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { DETACH_IN_TURN } from '../../engine/data/reads/read-errors';
 import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';
 import {
@@ -23,6 +24,8 @@ export function converge(cluster: CheckedCluster): void {
   }
   cluster.world.run(100);
   for (const node of cluster.nodes) if (!node.alive) node.start();
+  // A disk that has failed its reads is detached only in its node's turn, also if it is mended by then.
+  const lastDetach = cluster.world.now() + cluster.nodes.length * DETACH_IN_TURN;
   let demoting = false;
   const hasConverged = (): boolean => {
     for (const node of cluster.aliveNodes) {
@@ -31,6 +34,7 @@ export function converge(cluster: CheckedCluster): void {
     }
     // A `down` that was under way when the last fault had ended stops its host in the end.
     for (const node of cluster.nodes) if (!node.alive) node.start();
+    if (cluster.world.now() < lastDetach) return false;
     return cluster.isInSync && cluster.nodes.every((node) => node.pending === 0 && !node.application.isBusy);
   };
   // A Primary may be in the way of a resync (engine.md 5.9 step 9): then the operator gives that up.

@@ -34,7 +34,7 @@ const [TRIES, PAUSE] = [50, 100];
 /** Before a block counts as bad, it is read again this often, for at most this many milliseconds. */
 const [REREADS, REREADS_TAKE] = [12, 5000];
 /** Delay of a detach, in milliseconds per node id: two disks that fail together must not both rely on the other one. */
-const DETACH_IN_TURN = 1000;
+export const DETACH_IN_TURN = 1000;
 const PLACE = 'drbd_endio_read_sec_final';
 
 /** `repairing`: ask again soon. `bad`: the range has a block without a copy. `failed`: on-io-error has been applied. */
