@@ -3,7 +3,7 @@
  * and returns as a Secondary (power lost in a reload), or when two disks fail together, each storing Outdated as the other was UpToDate.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
+import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits, superblockOf } from '../model/meta-data';
@@ -27,7 +27,7 @@ function hasNewestData(device: Device): boolean {
   const isOurs = (uuid: bigint): boolean => sameUuid(uuid, currentUuidOf(device));
   if (resource.isPrimary) return isOurs(device.exposedUuid) && !peerDevices.some(mayLackAcknowledged);
   const hasSeenIt = [known.lastDiskUuid, known.followedUuid].some(isOurs);
-  return hasSeenIt || peerDevices.some(exposesOurUuid) || peerDevices.some(hasLeftAsPrimary);
+  return hasSeenIt || peerDevices.some(remembersUuid) || peerDevices.some(hasLeftAsPrimary);
 }
 
 /** The meta-data have a bitmap slot for a node that is not configured, as in the middle of `up` and `down`. */
@@ -41,6 +41,8 @@ const hasLeftAsPrimary = ({ connection }: PeerDevice): boolean => connection.las
 
 const hasOurUuid = ({ peerUuid, device }: PeerDevice): boolean => sameUuid(peerUuid, currentUuidOf(device));
 const exposesOurUuid = (peer: PeerDevice): boolean => !wantsBitmap(peer) && hasOurUuid(peer);
+/** It is ours or an earlier one (`agrees`): a demoted diskless node goes back to the UUID of its last completed write. */
+const remembersUuid = (peer: PeerDevice): boolean => !wantsBitmap(peer) && isRealUuid(peer.peerUuid);
 
 function agrees(peer: PeerDevice): boolean {
   const { now, uuids, connection } = peer;
