@@ -9,7 +9,7 @@ import { type PeerDevice } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { targetRunOf } from '../model/resync-run';
 import { NO_NODES, nodeBit, type NodeMask } from '../node-mask';
-import { noteCalledInSync } from '../out-of-sync/bitmap-basis';
+import { hasBasis, noteCalledInSync } from '../out-of-sync/bitmap-basis';
 import { forgetCrash, noteMayLackWrites } from './last-writes';
 import { rotateIntoBitmapSlots } from './rotate';
 import {
@@ -118,12 +118,16 @@ const isOnCurrent = (other: PeerDevice | undefined, source: PeerUuids): boolean 
   other.now.pdsk !== DiskState.DUnknown &&
   reportsUuid(other, source.currentUuid);
 
-/** `uuid` is an ancestor of the source's, but none of our bitmap UUIDs: a third node that still has it, or votes for it, would be refused. */
+/**
+ * `uuid` is an ancestor of the source's, but none of our bitmap UUIDs. A third node that still has it, or votes for it, would be refused.
+ * A udrbd node that misses the end of this resync keeps it as the basis of its bitmap, and would give us a full sync.
+ */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
   const mayHaveIt = ({ peerNodeId, now, options, known }: PeerDevice): boolean =>
     slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n ||
     (now.repl === ReplicationState.Off && (options.bitmap || device.resource.usesQuorum)) ||
+    (peerNodeId !== source.peerNodeId && hasBasis(device, peerNodeId)) ||
     (options.bitmap && (now.pdsk < DiskState.Inconsistent || sameUuid(known.reportedUuid.uuid, uuid)));
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
