@@ -5,9 +5,9 @@ import { ConnectionState, DiskState, ReplicationState, Role } from '../../contro
 import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
 import { forAll } from '../disk/disk-batch';
-import { isDetached } from '../facts/data-trust';
+import { isDetached, isStale } from '../facts/data-trust';
 import { type Host } from '../host';
-import { type Connection, type Device, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { resourceOptions } from '../options';
 import { noteWhyPrimary } from '../roles/set-role';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
@@ -113,12 +113,19 @@ const awaitsUuid = (device: Device): boolean =>
   needsUuidBeforePeerLeaves(device) ||
   device.peerDevices.some((peer) => servesData(peer) && hasYetToConfirmUuid(peer));
 
-/** A Primary comes first: it refuses the disconnect of a node that it needs for quorum, and then nothing has changed. */
 const inOrderOfLeaving = ({ connections }: Resource): Connection[] =>
   connections
     .filter(({ now }) => now.cstate !== ConnectionState.StandAlone)
-    .sort((one, two) => Number(isPrimaryPeer(two)) - Number(isPrimaryPeer(one)));
+    .sort((one, two) => turnOf(one) - turnOf(two));
 const isPrimaryPeer = ({ now }: Connection): boolean => now.peerRole === Role.Primary;
+
+function turnOf(connection: Connection): number {
+  // A Primary refuses the disconnect of a node that it needs for quorum, and then nothing has changed.
+  if (isPrimaryPeer(connection)) return 0;
+  // Leaving such a disk first would cost a diskless Primary a new current UUID, for which that node would not vote afterwards.
+  const isBehind = ({ device, now }: PeerDevice): boolean => isDetached(device.now.disk) && isStale(now.pdsk);
+  return connection.resource.isPrimary && connection.peerDevices.some(isBehind) ? 2 : 1;
+}
 
 /** The Secondary side of each connection becomes Outdated. Stops at the first refusal; `rejoinPeers` undoes it. Once per reload. */
 export function leavePeers(resource: Resource, done: (refusal: string | undefined) => void): void {
