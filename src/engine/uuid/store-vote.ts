@@ -33,6 +33,11 @@ export function followTakenBackUuid(peer: PeerDevice): void {
   store(device, currentUuidOf(device));
 }
 
+/** Our disk has gone back from `unused`. A vote for that UUID would refuse a diskless Primary that has never heard of it. */
+export function takeBackVote(device: Device, unused: bigint): void {
+  if (sameUuid(device.vote.uuid, unused)) store(device, currentUuidOf(device));
+}
+
 function store(device: Device, uuid: bigint): void {
   const { resource, vote } = device;
   vote.set(uuid, doubtsAbsence(device), () => {

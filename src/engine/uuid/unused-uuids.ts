@@ -5,7 +5,7 @@
 import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
-import { hasDisk, weakNodes } from '../facts/derived';
+import { hasDisk, isConnected, weakNodes } from '../facts/derived';
 import { follows } from '../facts/node-data';
 import { establishedPeers } from '../facts/peer-devices';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
@@ -17,6 +17,7 @@ import { committedDevice, type DeviceChange } from '../model/state-change';
 import { nodeBit } from '../node-mask';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { takeBackVote } from './store-vote';
 import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
 // --- without a disk
@@ -103,7 +104,7 @@ export function beginToUse(device: Device, stored: () => void): boolean {
   return true;
 }
 
-/** Returns to the previous UUID, together with the connected peers that took the new one. The out-of-sync bits stay. */
+/** Returns to the previous UUID, together with the stored vote and the connected peers that took the new one. The out-of-sync bits stay. */
 export function takeBackOnDisk(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
@@ -117,9 +118,12 @@ export function takeBackOnDisk(device: Device): void {
   setCurrentUuid(device, predecessor);
   pushHistory(device, currentUuid);
   syncMetadata(device);
-  for (const peer of device.peerDevices.filter(follows))
-    if (sameUuid(peer.peerUuid, currentUuid) || sameUuid(peer.announced.currentUuid, currentUuid))
-      sendUuids(peer, UUID_FLAG.NEW_DATAGEN, weakNodes(committedDevice(device), 'new'));
+  takeBackVote(device, currentUuid);
+  for (const peer of device.peerDevices) {
+    if (!sameUuid(peer.peerUuid, currentUuid) && !sameUuid(peer.announced.currentUuid, currentUuid)) continue;
+    if (follows(peer)) sendUuids(peer, UUID_FLAG.NEW_DATAGEN, weakNodes(committedDevice(device), 'new'));
+    else if (peer.now.pdsk === DiskState.Diskless && isConnected(peer.connection)) sendUuids(peer, 0n);
+  }
 }
 
 /**
