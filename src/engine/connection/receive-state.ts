@@ -17,7 +17,8 @@ import { verifyTargetOf } from '../data/verify/verify-run';
 import { withholdsVote } from '../facts/vote';
 import { asDiskState, asReplicationState, asRole } from '../model/change-words';
 import { takeStaged } from '../twopc/remote-edit';
-import { followTakenBackUuid, noteDiskSeen, storeVote } from '../uuid/store-vote';
+import { followTakenBackUuid } from '../uuid/note-node-data';
+import { noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed, isStale } from '../facts/data-trust';
 import {
   isBitmapExchange,

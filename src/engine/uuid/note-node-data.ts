@@ -12,12 +12,13 @@ import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { hasNode, nodesOf, NO_NODES, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
+import { takeBackVote } from './store-vote';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
 import { getsBitsOnly, isPromotion, isSyncSource, shouldReplicate } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
-import { sameUuid } from '../model/lineage';
+import { reportsUuid, sameUuid } from '../model/lineage';
 
 /** Part of every commit. */
 export function noteNodeData(change: StateChange, node: DeviceChange): void {
@@ -128,8 +129,17 @@ export function noteAttached(device: Device, superblock: Superblock09): void {
     if (isUnknownTo(device, uuid)) device.known.followedUuid = uuid;
 }
 
-export function forgetFollowedUuid({ known }: Device, uuid: bigint): void {
-  if (sameUuid(known.followedUuid, uuid)) known.followedUuid = 0n;
+/**
+ * A diskless Primary connects. If it exposed the UUID of our vote and now exposes that of our disk, it has taken its UUID back, and no write
+ * has completed under it. The vote would not become void otherwise: we would wait to see that Primary's disk, which is too old to attach.
+ */
+export function followTakenBackUuid(peer: PeerDevice): void {
+  const { device, known } = peer;
+  const isOurs = device.backing !== undefined && reportsUuid(peer, currentUuidOf(device));
+  if (!isOurs || !isUnknownTo(device, device.vote.uuid)) return;
+  if (!sameUuid(known.formerExposedUuid, device.vote.uuid)) return;
+  if (sameUuid(device.known.followedUuid, device.vote.uuid)) device.known.followedUuid = 0n;
+  takeBackVote(device, device.vote.uuid);
 }
 
 export function noteDetached(device: Device, currentUuid: bigint): void {

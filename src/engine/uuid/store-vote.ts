@@ -1,12 +1,11 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { afterDeferred } from '../state/transaction';
-import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
+import { currentUuidOf } from '../facts/data-trust';
 import { doubtsAbsence, holdsStaleVote, knowsVote, ownDiskKnowsVote, uuidToVoteFor } from '../facts/vote';
-import { reportsUuid, sameUuid } from '../model/lineage';
+import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
-import { forgetFollowedUuid } from './note-node-data';
 
 /** Writes, confirmations of a new current UUID and replies in two-phase commits wait until the vote is stored. */
 export function storeVote(device: Device): void {
@@ -20,20 +19,7 @@ export function storeVote(device: Device): void {
   store(device, uuidToVoteFor(device));
 }
 
-/**
- * A diskless Primary connects. If it exposed the UUID of our vote and now exposes that of our disk, it has taken its UUID back, and no write
- * has completed under it. The vote would not become void otherwise: we would wait to see that Primary's disk, which is too old to attach.
- */
-export function followTakenBackUuid(peer: PeerDevice): void {
-  const { device, known } = peer;
-  const isOurs = device.backing !== undefined && reportsUuid(peer, currentUuidOf(device));
-  if (!isOurs || !isUnknownTo(device, device.vote.uuid)) return;
-  if (!sameUuid(known.formerExposedUuid, device.vote.uuid)) return;
-  forgetFollowedUuid(device, device.vote.uuid);
-  store(device, currentUuidOf(device));
-}
-
-/** Our disk has gone back from `unused`. A vote for that UUID would refuse a diskless Primary that has never heard of it. */
+/** `unused` was withdrawn in favour of our disk's UUID. A vote for it would refuse a diskless Primary that does not know it. */
 export function takeBackVote(device: Device, unused: bigint): void {
   if (sameUuid(device.vote.uuid, unused)) store(device, currentUuidOf(device));
 }
