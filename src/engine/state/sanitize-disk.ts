@@ -13,6 +13,7 @@ import {
 } from '../facts/data-trust';
 import { gainsPrimary, getsEstablished, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
+import { missesPrimary } from '../facts/far-primaries';
 import { reportedBitmapUuid } from '../facts/node-data';
 import { ceases, goes } from '../facts/transitions';
 import { reportsUuid, sameUuid } from '../model/lineage';
@@ -40,6 +41,9 @@ const awaitsResync = ({ peers }: DeviceChange): boolean =>
  * that has not heard of a diskless Primary with a later UUID.
  */
 export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
+  const connects = peer.old.repl < ReplicationState.Established;
+  // The peer has called itself stable before this commit told both of us of a far Primary.
+  if (connects && missesPrimary(node.device.resource)) return;
   if (
     peer.new.repl === ReplicationState.Established &&
     node.new.disk === DiskState.Outdated &&
@@ -47,10 +51,7 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
     peer.peerDevice.session.uuidsReceived &&
     isPeerStable(peer) &&
     hasPeersCurrentUuid(node, peer) &&
-    (peer.old.repl < ReplicationState.Established ||
-      hasGotStable(peer) ||
-      peer.old.pdsk === DiskState.Outdated ||
-      hasAttachedEqual(peer)) &&
+    (connects || hasGotStable(peer) || peer.old.pdsk === DiskState.Outdated || hasAttachedEqual(peer)) &&
     !awaitsResync(node) &&
     !waitsForBitmapResync(peer) &&
     mayReturnToUpToDate(node, 'new')

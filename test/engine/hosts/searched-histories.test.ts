@@ -10,6 +10,7 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  ['three-disks-client', 'unplug a d,; isolate b; heal a b'],
   ['two-disks-client-both', 'isolate c, until a: new current UUID; power-off a; heal b c; up a; heal a c'],
   ['tiebreaker-both', 'unplug a c, until a: new current UUID; power-off a; heal a c; up a'],
   ['two-disks-client-io-error', 'isolate a; heal a b; heal a c,; isolate b; heal b c; reload c'],
