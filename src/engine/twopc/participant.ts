@@ -331,8 +331,10 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
 function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): void {
   logLine(from, 'info', `Aborting remote state change ${packet.tid}`);
   forward(packet, from);
-  // A node between us also aborts when it has lost the initiator, which may have committed.
-  if (from.peerNodeId !== packet.initiatorNodeId) noteMissedVerdict(remote);
+  // A node between us also aborts when it has lost the initiator, which may have committed. Such an abort names no Primary.
+  const { initiatorNodeId, primaryNodes } = packet;
+  if (from.peerNodeId !== initiatorNodeId && !hasNode(primaryNodes, initiatorNodeId))
+    noteMissedVerdict(remote);
   endRemote(remote);
   remote.affected?.link.noteDisconnect('called-off');
   endSession(joiningPeer(remote));
