@@ -1,12 +1,13 @@
 /** Chooses a resync by bitmap where the bitmap UUIDs do not match, but the two bitmaps are known to cover all differences. */
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { isSetTo } from '../facts/data-trust';
-import { sameUuid } from '../model/lineage';
+import { type Lineage, sameUuid } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
 import { hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 import { isAsItWasLost } from '../uuid/unstored-uuid';
 import { setsAllBits } from './bitmap-effects';
-import { bitmapUuidFor } from './compare-uuids';
+import { hasStableLoser, waitsForQuorum } from './by-quorum';
+import { bitmapUuidFor, type ComparedNode } from './compare-uuids';
 import { type View } from './handshake-view';
 import { type Rule, source, type Strategy, target } from './strategy';
 
@@ -21,12 +22,24 @@ export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isComp
   return isCompared || bitmapsCover(view) ? source('use-bitmap') : strategy;
 }
 
+const lineageIn = ({ current, history, bitmap }: ComparedNode): Lineage => ({
+  currentUuid: current,
+  historyUuids: history,
+  bitmapUuids: bitmap,
+});
+
+/**
+ * A split brain without a common bitmap UUID, as when only one disk has stored a Primary's last UUID. Each node answers for its own
+ * changes, and otherwise sets all bits. A loser beside a Primary of its own has no bits yet for that one's last writes.
+ */
+export const coversDivergence = (view: View): boolean =>
+  waitsForQuorum(view) && hasStableLoser(view) && hasBeenThroughBasis(view.peerDevice, lineageIn(view.peer));
+
 function bitmapsCover({ peerDevice, self, peer }: View): boolean {
   const isTarget = (peer.flags & UUID_FLAG.SYNC_TARGET) !== 0n;
   // The target of another resync reports its source's UUID, and has set the bits of that resync for us too.
   if (isTarget && sameUuid(peer.current, self.current)) return true;
-  const lineage = { currentUuid: peer.current, historyUuids: peer.history, bitmapUuids: peer.bitmap };
-  if (hasBeenThroughBasis(peerDevice, lineage)) return true;
+  if (hasBeenThroughBasis(peerDevice, lineageIn(peer))) return true;
   // A sync target's bitmap UUID for us is the UUID that it had when that resync began.
   return isAsItWasLost(peerDevice, isTarget ? bitmapUuidFor(peer, self) : peer.current, peer.flags);
 }

@@ -9,7 +9,7 @@ import { runHelper } from '../send/run-helper';
 import { yieldToNewerData } from '../state/force-secondary';
 import { setState } from '../state/transaction';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
-import { avoidFullSync } from './avoid-full-sync';
+import { avoidFullSync, coversDivergence } from './avoid-full-sync';
 import {
   attachesBesideLoser,
   hasStableLoser,
@@ -174,7 +174,7 @@ function automatically(view: View, found: Strategy, ambiguous: boolean): Strateg
     ? `Split-Brain detected during attach, ${primaries} primary(ies), automatically resolved. Sync from ${from} node`
     : `Split-Brain detected, ${primaries} primaries, automatically solved. Sync from ${from} node`;
   logLine(peerDevice, 'warning', text);
-  if (!ambiguous) return { kind: side, how: 'use-bitmap' };
+  if (!ambiguous || coversDivergence(view)) return { kind: side, how: 'use-bitmap' };
   const ambiguousText = view.attach
     ? 'Doing a full sync since UUIDs were ambiguous.'
     : 'Doing a full sync, since UUIDs where ambiguous.';

@@ -103,3 +103,38 @@ test('an invalidate before the disk connects outlasts a power cut', () => {
   cluster.until(() => b.disk === DiskState.UpToDate && a.inSyncWith(b));
   expect(Buffer.compare(a.contents(), b.contents())).toBe(0);
 });
+
+test('a majority that was set back and has written since replaces every block of the third disk', () => {
+  const cluster = new QuorumCluster({ disks: 3 });
+  const [a, b, c] = cluster.named;
+  const restartC = (): void => {
+    cluster.kill(c);
+    cluster.write(a, 0, 1);
+    cluster.start(c);
+    cluster.until(() => c.disk === DiskState.UpToDate && a.inSyncWith(c));
+    cluster.settle();
+  };
+  cluster.promote(a);
+  restartC();
+  restartC();
+  const restores = [a, b].map(snapshotOf);
+  restartC();
+  cluster.write(a, FAR_BLOCK, 2);
+  cluster.demote(a);
+  cluster.settle();
+  for (const host of [c, b, a]) host.must({ command: 'down', resource: 'r0' });
+  for (const host of [a, b, c]) cluster.kill(host);
+  for (const restore of restores) restore();
+  for (const host of [a, b]) {
+    applyActivityLog(placeOf(host));
+    host.machine.votes.clear();
+    cluster.start(host);
+  }
+  cluster.settle();
+  cluster.promote(a);
+  cluster.write(a, 1, 3);
+  cluster.start(c);
+  cluster.until(() => c.disk === DiskState.UpToDate && a.inSyncWith(c));
+  expect(c.kernelLog()).toContain('Doing a full sync');
+  expect(Buffer.compare(a.contents(), c.contents())).toBe(0);
+});

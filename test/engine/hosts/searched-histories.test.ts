@@ -10,6 +10,7 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  ['three-disks-io-error', 'unplug a b; fail b; crash a'],
   ['three-disks-client', 'unplug a d,; isolate b; heal a b'],
   ['two-disks-client-both', 'isolate c, until a: new current UUID; power-off a; heal b c; up a; heal a c'],
   ['tiebreaker-both', 'unplug a c, until a: new current UUID; power-off a; heal a c; up a'],
@@ -673,6 +674,7 @@ test.each([
 });
 
 test.each([
+  ['c', 'three-disks-client', 'isolate a, until d: sending new; power-off b; heal a b; up b'],
   ['e', 'five-disks-linstor', 'isolate a e,; fail a, 14000 ms'],
   ['a', 'five-disks-linstor', 'isolate a e,; fail a, 14000 ms; mend a; heal e d; down b; heal'],
   [
@@ -681,10 +683,13 @@ test.each([
     'cut d b, until d: sending new; isolate d c; kill d; stop-service; start-service; heal b c; fail b; kill a; cut a b; heal a c; up a',
   ],
   ['e', 'five-disks-linstor', 'isolate a e,; fail a; detach b; heal e c; heal; attach b'],
-])('%s has the unused UUID of a minority, and is resynced without an operator', (node, layout, steps) => {
-  const history = parseHistory([...(layouts.get(layout) ?? []), steps].join('; '));
-  expect(playHistory(history)).toBe(`${node} is synced as a whole`);
-});
+])(
+  '%s has the unused UUID of a minority, and gets a partial resync without an operator',
+  (_, layout, steps) => {
+    const history = parseHistory([...(layouts.get(layout) ?? []), steps].join('; '));
+    expect(playHistory(history)).toBeUndefined();
+  },
+);
 
 test('an old Primary loses the vote of a node whose newer disk is detached', () => {
   const partition =
