@@ -127,11 +127,14 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const mayHaveIt = ({ peerNodeId, now, options, known }: PeerDevice): boolean =>
     slotOf(superblockOf(device), peerNodeId).bitmapUuid !== 0n ||
     (now.repl === ReplicationState.Off && (options.bitmap || device.resource.usesQuorum)) ||
-    (peerNodeId !== source.peerNodeId && hasBasis(device, peerNodeId)) ||
     (options.bitmap && (now.pdsk < DiskState.Inconsistent || sameUuid(known.reportedUuid.uuid, uuid)));
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
-  if (!device.peerDevices.some(mayHaveIt) || device.peerDevices.some(namesIt)) return false;
+  // By the meta-data, since `down` may have deleted that peer already.
+  const mayBeBasis = otherNodeSlots(device).some(
+    ([node]) => node !== source.peerNodeId && hasBasis(device, node),
+  );
+  if (!(mayBeBasis || device.peerDevices.some(mayHaveIt)) || device.peerDevices.some(namesIt)) return false;
   if (uuid === UUID_JUST_CREATED || reportsUuid(source, uuid)) return false;
   return hasNewerUuidThan(source, uuid) || sameUuid(uuid, device.known.exposedUuidPredecessor);
 }
