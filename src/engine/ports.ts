@@ -13,6 +13,11 @@ import { type SocketAddress } from '../control/contract/snapshot';
 /** 0 is success; anything else is a positive errno of `Errno`. */
 export type ErrnoCode = number;
 
+/** The disk cannot flush at all, which says nothing about its data. */
+export const flushUnsupported = (error: ErrnoCode): boolean =>
+  error === Errno.EOPNOTSUPP || error === Errno.EINVAL;
+export const flushFailed = (error: ErrnoCode): boolean => error !== 0 && !flushUnsupported(error);
+
 /** Linux errno values that cross a port. */
 export const Errno = {
   EPERM: 1,
@@ -26,6 +31,7 @@ export const Errno = {
   ENOSPC: 28,
   EROFS: 30,
   ENODATA: 61,
+  EILSEQ: 84,
   EADDRINUSE: 98,
   EADDRNOTAVAIL: 99,
   ECONNRESET: 104,

@@ -3,8 +3,13 @@
  * after a failed write-back Linux keeps the pages as if they were on the disk, and reports the error only once.
  */
 import fs from 'node:fs';
-import { flushUnsupported } from '../../engine/data/disk/disk-errors';
-import { type DiskWaiter, Errno, type ErrnoCode, type TimerHandle } from '../../engine/ports';
+import {
+  type DiskWaiter,
+  Errno,
+  type ErrnoCode,
+  type TimerHandle,
+  flushUnsupported,
+} from '../../engine/ports';
 import { dropCleanPages, setOpenFlag } from '../../system/file-calls';
 import { clearRange, type ClearingDisk, type RangeKind } from './clear-range';
 import { CommitPattern } from './commit-pattern';

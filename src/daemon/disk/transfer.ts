@@ -2,7 +2,6 @@
  * One read or write of a real disk, through an aligned buffer of its own: the caller's needs no alignment, and is free
  * again when the disk is abandoned. A write that covers a block of the disk only in part reads that block first.
  */
-import os from 'node:os';
 import { type DiskWaiter, Errno, type ErrnoCode } from '../../engine/ports';
 import { type AlignedMemory } from '../../system/memory';
 import { giveBackAligned, takeAligned } from './aligned-pool';
@@ -10,7 +9,7 @@ import { type CallWaiter, type DiskCalls } from './disk-calls';
 
 const PAGE = 4096;
 /** What btrfs, a drive and dm-integrity say of a bad block. */
-const UNREADABLE: readonly ErrnoCode[] = [Errno.EIO, Errno.ENODATA, os.constants.errno.EILSEQ];
+const UNREADABLE: readonly ErrnoCode[] = [Errno.EIO, Errno.ENODATA, Errno.EILSEQ];
 
 export interface TransferOwner {
   readonly isDirect: boolean;

@@ -2,12 +2,12 @@
 import { ErrorCode } from '../../control/contract/codes';
 import { type SuspendIo } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
-import { flushUnsupported, handleFlushError } from '../data/disk/disk-errors';
+import { handleFlushError } from '../data/disk/disk-errors';
 import { writesGoOn } from '../data/writes/drain-writes';
 import { hasIncompleteWrites } from '../data/writes/lost-peer-writes';
 import { type Done, forAll } from '../disk/disk-batch';
 import { type Device, type Resource } from '../model/objects';
-import { type DiskWaiter } from '../ports';
+import { type DiskWaiter, flushUnsupported } from '../ports';
 import { afterDeferred, setState } from '../state/transaction';
 import { type Answer, refuse } from './answer';
 

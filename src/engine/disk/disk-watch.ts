@@ -14,6 +14,7 @@ import {
 } from '../ports';
 import { AgeList } from './age-list';
 import { forAll } from './disk-batch';
+import { FailedReads } from './failed-reads';
 
 /** Milliseconds between two checks while requests are in flight: the limits can change at any time. */
 const LOOK = 500;
@@ -32,6 +33,8 @@ export interface DiskWatchOwner {
   patience(): Patience;
   /** Called before the requests fail, with the limit that was exceeded. */
   onDiskHangs(limit: number): void;
+  /** A disk was gone for a moment with unflushed writes. Called before the requests fail that have ended since. */
+  onCacheLost(): void;
 }
 
 /** An entry in the list of requests in flight, which is ordered by age. */
@@ -43,6 +46,7 @@ class Watched implements DiskWaiter {
     readonly since: number,
     readonly waiter: DiskWaiter,
     readonly changesData: boolean,
+    readonly cachedOn: WatchedDisk | undefined,
   ) {}
   onDiskDone(error: ErrnoCode): void {
     this.watch.ended(this, error);
@@ -59,8 +63,12 @@ export class DiskWatch {
   private requests = new AgeList<Watched>();
   private timer: TimerHandle | undefined;
   private answeredAt = -Infinity;
+  private isCacheLost = false;
+  /** Failed reads whose cause is being sought, and the results that wait for that. */
+  private examinations = 0;
+  private held: { readonly request: Watched; readonly error: ErrnoCode }[] = [];
 
-  constructor(private readonly owner: DiskWatchOwner) {}
+  constructor(readonly owner: DiskWatchOwner) {}
 
   /** Milliseconds for which the oldest request has been under way. */
   get longestWait(): number {
@@ -91,13 +99,13 @@ export class DiskWatch {
   }
 
   /** Returns the waiter to give to the disk. Undefined: the disks were abandoned, and `waiter` gets an error. */
-  begin(waiter: DiskWaiter, changesData = false): DiskWaiter | undefined {
+  begin(waiter: DiskWaiter, changesData = false, cachedOn?: WatchedDisk): DiskWaiter | undefined {
     const { scheduler } = this.owner;
     if (this.gaveUp) {
       scheduler.soon({ run: () => waiter.onDiskDone(Errno.EIO) });
       return undefined;
     }
-    const request = new Watched(this, scheduler.now(), waiter, changesData);
+    const request = new Watched(this, scheduler.now(), waiter, changesData, cachedOn);
     this.requests.pushNewest(request);
     this.timer ??= scheduler.after(Math.min(LOOK, this.owner.patience().age), this);
     return request;
@@ -105,6 +113,8 @@ export class DiskWatch {
   ended(request: Watched, error: ErrnoCode): void {
     if (this.gaveUp) return;
     this.answeredAt = this.owner.scheduler.now();
+    if (this.examinations > 0) return void this.held.push({ request, error });
+    request.cachedOn?.noteCachedWrite();
     if (error !== 0) {
       this.lastError = error;
       if (request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA)
@@ -112,6 +122,22 @@ export class DiskWatch {
     }
     this.requests.unlink(request);
     request.waiter.onDiskDone(error);
+  }
+
+  /** Until as many calls of `releaseResults`, no flush succeeds and no read returns data: the disk may have lost its cache. */
+  holdResults(): void {
+    this.examinations++;
+  }
+  releaseResults(isCacheLost: boolean): void {
+    if (isCacheLost && !this.isCacheLost && !this.gaveUp) {
+      this.isCacheLost = true;
+      this.mayHaveDroppedCache = true;
+      this.lastError = Errno.EIO;
+      this.owner.onCacheLost();
+    }
+    if (--this.examinations > 0) return;
+    const failure = this.isCacheLost ? Errno.EIO : 0;
+    for (const { request, error } of this.held.splice(0)) this.ended(request, error || failure);
   }
 
   onTimer(): void {
@@ -148,6 +174,14 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
   /** Flushes that were asked for so far. */
   flushMark = 0;
   private flushedMark = 0;
+  /** Writes without FUA: how many are in flight, and `flushMark` when the last one ended. */
+  private writesToCache = 0;
+  private cachedMark = -1;
+  private readonly failedReads = new FailedReads(
+    this.port,
+    this.watch.owner.scheduler,
+    () => this.watch.gaveUp,
+  );
 
   constructor(
     readonly port: Disk,
@@ -176,13 +210,33 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
   isFlushedSince(mark: number): boolean {
     return this.flushedMark > mark;
   }
+  private get hasUnflushedWrites(): boolean {
+    return this.writesToCache > 0 || !this.isFlushedSince(this.cachedMark);
+  }
+  private beginCachedWrite(waiter: DiskWaiter): DiskWaiter | undefined {
+    this.writesToCache++;
+    return this.watch.begin(waiter, true, this);
+  }
+  noteCachedWrite(): void {
+    this.writesToCache--;
+    this.cachedMark = this.flushMark;
+  }
 
   read(offset: number, into: Uint8Array, waiter: DiskWaiter): void {
     const watched = this.watch.begin(waiter);
-    if (watched) this.port.read(offset, into, watched);
+    if (watched === undefined) return;
+    const onDiskDone = (error: ErrnoCode): void => {
+      if (error === 0 || this.watch.gaveUp) return watched.onDiskDone(error);
+      this.watch.holdResults();
+      watched.onDiskDone(error);
+      this.failedReads.examine(offset, into, error, (isBadRange) =>
+        this.watch.releaseResults(!isBadRange && this.hasUnflushedWrites),
+      );
+    };
+    this.port.read(offset, into, { onDiskDone });
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
-    const watched = this.watch.begin(waiter, true);
+    const watched = fua ? this.watch.begin(waiter, true) : this.beginCachedWrite(waiter);
     if (watched) this.port.write(offset, from, fua, watched);
   }
   flush(waiter: DiskWaiter): void {
@@ -197,11 +251,11 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
     if (watched) this.port.flush(watched);
   }
   discard(offset: number, length: number, waiter: DiskWaiter): void {
-    const watched = this.watch.begin(waiter, true);
+    const watched = this.beginCachedWrite(waiter);
     if (watched) this.port.discard(offset, length, watched);
   }
   zeroOut(offset: number, length: number, mayUnmap: boolean, waiter: DiskWaiter): void {
-    const watched = this.watch.begin(waiter, true);
+    const watched = this.beginCachedWrite(waiter);
     if (watched) this.port.zeroOut(offset, length, mayUnmap, watched);
   }
   /** A disk that cannot tell has data everywhere. */

@@ -206,9 +206,6 @@ class Drawing {
     const [verb, ...letters] = action.split(' ');
     const nodes = this.cluster.nodes.filter(({ letter }) => letters.includes(letter));
     if (verb !== 'heal' && verb !== 'mend') return void this.step(action, pause);
-    // A drive that has lost its cache has lost power, and does not answer again within microseconds (docs/known-issues.md).
-    if (verb === 'mend' && nodes.some(({ disks }) => disks.some(({ faults }) => faults.losesCache)))
-      this.line('wait, 10 ms');
     this.line(`${action},`);
     for (const node of nodes)
       this.drawSpeeds(

@@ -76,6 +76,7 @@ export function open(
     onDirtyTimer: () => undefined,
     patience: () => ({ age: Infinity, silence: Infinity }),
     onDiskHangs: () => undefined,
+    onCacheLost: () => undefined,
   };
   let backing: BackingDevice | undefined;
   let failure: AttachFailure | undefined;

@@ -1,4 +1,5 @@
 /** A flush or a FUA write succeeds only for data on stable storage, whichever caches were lost before it. */
+import { DiskState } from '../../../src/control/contract/states';
 import { createMetadata } from '../../../src/simulation/metadata-tool';
 import { type Pending, QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
@@ -99,4 +100,40 @@ test('without an activity log, a Secondary that loses power copies everything to
   for (const host of [a, c]) cluster.powerOff(host);
   for (const host of [a, b, c]) cluster.start(host);
   cluster.expectHealthy(2, 2);
+});
+
+describe('a read error on the Primary', () => {
+  const DAMAGED = 0xee;
+  function afterUnflushedWrite(): { cluster: QuorumCluster; a: TestHost } {
+    const cluster = new QuorumCluster({ disks: 3, clients: 0 });
+    const [a] = cluster.named;
+    promote(cluster, a);
+    writeTwo(cluster, a);
+    return { cluster, a };
+  }
+  function startRead(cluster: QuorumCluster, host: TestHost, block: number): Uint8Array {
+    const into = new Uint8Array(BLOCK);
+    host.machine.input(() => cluster.openerOf(host).read(block * BLOCK, into, { onIoDone: () => undefined }));
+    return into;
+  }
+
+  test('detaches a disk that has lost its cache and works again for the next request', () => {
+    const { cluster, a } = afterUnflushedWrite();
+    Object.assign(a.machine.faults(DISK), { readError: 1, losesCache: true });
+    const read = startRead(cluster, a, 0);
+    while (firstByte(a) === 2 && cluster.world.step(cluster.world.now() + 20_000));
+    setPulled(a, false);
+    cluster.settle();
+    expect([firstByte(a), read[0], a.disk]).toEqual([1, 2, DiskState.Diskless]);
+    expect(a.flush(cluster.openerOf(a))).toBe(0);
+  });
+
+  test('keeps a disk with a bad block, and repairs that', () => {
+    const { cluster, a } = afterUnflushedWrite();
+    a.machine.faults(DISK).damagedFill = DAMAGED;
+    a.machine.medium(DISK).write(9 * BLOCK, BLOCK, new Uint8Array(BLOCK).fill(DAMAGED), true);
+    startRead(cluster, a, 9);
+    cluster.settle();
+    expect([firstByte(a), firstByte(a, 9), a.disk]).toEqual([2, 0, DiskState.UpToDate]);
+  });
 });

@@ -10,6 +10,11 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  [
+    'three-disks-io-error',
+    'manager b; load writers=8 burst=40 sectors=40; power-off c; detach a; write,; pull b, until disk-operation 1; mend b',
+  ],
+  ['three-disks-io-error', 'unplug a b; unplug a c,; down b; heal a c; up b; heal a b'],
   ['three-disks-io-error', 'unplug a b; fail b; crash a'],
   ['three-disks-client', 'unplug a d,; isolate b; heal a b'],
   ['two-disks-client-both', 'isolate c, until a: new current UUID; power-off a; heal b c; up a; heal a c'],

@@ -20,7 +20,7 @@ import { noteDetached } from '../../uuid/note-node-data';
 import { handleReadError, watchBadBlocks } from '../reads/read-errors';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
-import { giveUpHangingDisk, handleDiskError, patienceWithDisk } from './disk-errors';
+import { giveUpHangingDisk, handleDiskError, handleLostCache, patienceWithDisk } from './disk-errors';
 
 export type AttachOrder = Attach & { readonly recovery?: Recovery };
 
@@ -35,6 +35,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
     onMetaDataError: (where) => handleDiskError(device, where, 'meta-data'),
     patience: () => patienceWithDisk(device),
     onDiskHangs: (limit) => giveUpHangingDisk(device, limit),
+    onCacheLost: () => handleLostCache(device),
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
     share: (words) => resource.host.ports.sharedMemory?.allocate(minor, words),
     unshare: () => resource.host.ports.sharedMemory?.release(minor),

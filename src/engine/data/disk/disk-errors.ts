@@ -7,7 +7,7 @@ import { type Patience } from '../../disk/disk-watch';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { noteDiskRefusal } from '../../model/refusals';
-import { Errno, type ErrnoCode } from '../../ports';
+import { Errno, type ErrnoCode, flushFailed } from '../../ports';
 import { changeState } from '../../state/transaction';
 
 function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
@@ -34,17 +34,17 @@ export function handleWriteError(device: Device, place: string, { fua }: { reado
   handleDiskError(device, place, fua ? 'meta-data' : 'data');
 }
 
-/** The disk cannot flush at all, which says nothing about its data. */
-export const flushUnsupported = (error: ErrnoCode): boolean =>
-  error === Errno.EOPNOTSUPP || error === Errno.EINVAL;
-export const flushFailed = (error: ErrnoCode): boolean => error !== 0 && !flushUnsupported(error);
-
 /**
  * A failed flush may have dropped the cache, and the next flush would not report that. So we detach whatever the policy, unlike the kernel
  * module, which continues (docs/differences.md).
  */
 export function handleFlushError(device: Device, error: ErrnoCode): void {
   if (flushFailed(error)) handleDiskError(device, 'one_flush_endio', 'meta-data');
+}
+
+export function handleLostCache(device: Device): void {
+  logLine(device, 'error', 'A read failed, but no block is bad: the disk may have lost unflushed writes.');
+  handleDiskError(device, 'drbd_request_endio', 'meta-data');
 }
 
 export function flushData(device: Device, backing: BackingDevice, done: Done): void {

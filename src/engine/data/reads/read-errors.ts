@@ -156,7 +156,6 @@ class Repairs {
     const goOn = (): void => this.look(suspect, sector + block.sectors, TRIES);
     const tryAgain = (): void => this.look(suspect, sector, tries - 1);
     this.isReadable(block, goOn, () => {
-      // A disk that vanished for a moment may have lost its cache, and would still accept the next flush.
       const readsNothing = (): void => this.giveUpInTurn(block, 'The disk fails every read.');
       if (suspect.failures++ === 0) this.probe(() => undefined, readsNothing);
       if (tries === 0) this.noteBad(block, goOn);

@@ -5,7 +5,8 @@ import { type ReceiveEpoch } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
 import { type Connection, type Resource } from '../../model/objects';
 import { sendBarrierAck } from '../../send/packet-sender';
-import { flushData, flushFailed, flushUnsupported } from '../disk/disk-errors';
+import { flushFailed, flushUnsupported } from '../../ports';
+import { flushData } from '../disk/disk-errors';
 
 /** The strongest write ordering that all attached disks allow. `disk-barrier` is implemented by flushes. */
 function allowedOrdering({ devices }: Resource): 'none' | 'drain' | 'flush' {
