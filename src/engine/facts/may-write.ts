@@ -12,6 +12,13 @@ export const takesRequests = ({ resource, io, admission }: Device): boolean =>
 export const writableBacking = (device: Device) =>
   device.now.disk >= DiskState.Inconsistent ? device.backing : undefined;
 
+/** A peer has not been told yet that our disk is gone. It would set no out-of-sync bit for a write, and nor can we. */
+export const hasUnannouncedDetach = ({ now, peerDevices }: Device): boolean =>
+  now.disk < DiskState.Negotiating &&
+  peerDevices.some(
+    (peer) => peer.now.repl > ReplicationState.Off && peer.announced.disk >= DiskState.Negotiating,
+  );
+
 /** Bytes that may wait for the network, unless sndbuf-size is more. */
 const SEND_BUFFER = 4 << 20;
 

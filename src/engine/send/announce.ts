@@ -19,6 +19,7 @@ import {
 } from '../facts/derived';
 import { largestRequest, logicalBlockSize } from '../facts/device-limits';
 import { hasMoreThanUuidsSay, lacksOurWrites } from '../facts/equal-uuids';
+import { hasUnannouncedDetach } from '../facts/may-write';
 import { resolvedCurrent } from '../facts/own-uuids';
 import { withKeptVote } from '../facts/tiebreaker-vote';
 import { hasUnsent } from '../facts/unflushed-writes';
@@ -320,6 +321,8 @@ export function announceClearedSlots(device: Device): void {
     if (peer.now.repl >= ReplicationState.Established) sendUuids(peer, 0n);
 }
 export function noteAnnounced(peerDevice: PeerDevice, told: Partial<Announced>): void {
+  const { device, resource } = peerDevice;
+  if (hasUnannouncedDetach(device)) resource.host.actions.requestsMayGoOn(device);
   peerDevice.announced = { ...peerDevice.announced, ...told };
 }
 

@@ -1,6 +1,12 @@
 /** The steps of an application write before its submission: admission, conflicts, activity log (engine.md 10.1, 10.2). */
 import { hasUpToDateDisk } from '../../facts/derived';
-import { isBlocked, isSendBufferFull, takesRequests, writableBacking } from '../../facts/may-write';
+import {
+  hasUnannouncedDetach,
+  isBlocked,
+  isSendBufferFull,
+  takesRequests,
+  writableBacking,
+} from '../../facts/may-write';
 import { awaitsLossOfDisk } from '../../facts/unflushed-writes';
 import { APP_WRITES, IntervalKind, RESYNC_ON_DISK } from '../../model/interval-set';
 import { logLine } from '../../model/object-log';
@@ -15,6 +21,10 @@ import { answer, releaseExtents } from './complete-write';
 import { giveUpRetained, nextToResend, resendFrom } from './retained-data';
 import { localDone, submit } from './submit-write';
 
+/** `areResent`: retained writes go before all other requests. */
+const takesWrites = (device: Device, areResent: boolean): boolean =>
+  (areResent ? takesRequests(device) : !isBlocked(device)) && !hasUnannouncedDetach(device);
+
 /** Starts a write, or retries one that had to wait. It never completes before this function returns. */
 export function startWrite(request: WriteRequest): void {
   const { device } = request;
@@ -23,7 +33,7 @@ export function startWrite(request: WriteRequest): void {
     answer(request, Errno.EIO);
   } else if (device.admission === 'fails') answer(request, Errno.EIO);
   else if (request.waiter.isObsolete?.()) answer(request, Errno.EAGAIN);
-  else if (isBlocked(device)) device.io.waiting.push(request);
+  else if (!takesWrites(device, false)) device.io.waiting.push(request);
   else if (isSendBufferFull(device)) awaitNetwork(request);
   else if (device.newUuid.isNeeded) {
     device.io.waiting.push(request);
@@ -85,9 +95,7 @@ function submitInTurn(request: WriteRequest): void {
   conflicts.push({ retryAfterConflict: () => goOnAfterWait(request, submitInTurn) });
 }
 const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
-  (repeats ? !takesRequests(device) : isBlocked(device)) ||
-  device.newUuid.isNeeded ||
-  !hasUpToDateDisk(device);
+  !takesWrites(device, repeats) || device.newUuid.isNeeded || !hasUpToDateDisk(device);
 /** The state changed while the request waited: it has to be admitted again. */
 function startAgain(request: WriteRequest): void {
   request.device.io.countLostWrite();
@@ -104,7 +112,7 @@ export function resendRetained(device: Device): void {
   if (io.toResend === 0) return;
   if (!resource.isPrimary) giveUpRetained(device);
   // A disk that has sent P_NEG_ACK would refuse them again; its peer is about to report the failure.
-  else if (!takesRequests(device) || !hasUpToDateDisk(device) || awaitsLossOfDisk(device)) return;
+  else if (!takesWrites(device, true) || !hasUpToDateDisk(device) || awaitsLossOfDisk(device)) return;
   else if (device.newUuid.isNeeded) askForNewUuid(device);
   else resendInOrder(device);
 }
