@@ -8,6 +8,7 @@
 import { bitmapBits, bitmapWordIndex, bitmapWordsPerSlot } from '../../metadata/bitmap-geometry';
 import { bitmapBytes } from '../../metadata/layout';
 import { DirtyPages } from './dirty-pages';
+import { type AwaitedAck, ProvisionalBits } from './provisional-bits';
 import { type Share, SharedParts } from './shared-bitmap';
 import { PART_WORDS, PartMemory, SlotBits } from './slot-bits';
 import { WrittenBlocks } from './written-blocks';
@@ -53,6 +54,7 @@ export class DeviceBitmap {
   private grownFrom = Infinity;
   /** Slots of nodes that were in sync with us when a resync between equal UUIDs replaced blocks of ours. */
   private readonly replaced = new Array<boolean>(this.slots).fill(false);
+  private readonly provisional = Array.from({ length: this.slots }, () => new ProvisionalBits());
   private readonly shared: SharedParts | undefined;
   /** The blocks of writes in flight; kept only if there is shared memory. */
   private readonly inFlight: WrittenBlocks | undefined;
@@ -184,10 +186,12 @@ export class DeviceBitmap {
 
   /** Sets bits `from`..`end`-1. */
   setBits(slot: number, from: number, end: number): number {
+    this.provisional[slot]?.forget(from, end);
     return this.slotBits[slot]?.set(from, end) ?? 0;
   }
   /** Clears bits `from`..`end`-1, but for those that are set in slot `guard`, if that is not negative. */
   clearBits(slot: number, from: number, end: number, guard = -1): number {
+    this.provisional[slot]?.forget(from, end);
     const changed = this.slotBits[slot]?.clear(from, end, this.slotBits[guard]) ?? 0;
     if (changed > 0) this.partial[slot] = true;
     if (this.count(slot) === 0) this.replaced[slot] = false;
@@ -204,9 +208,23 @@ export class DeviceBitmap {
     for (let slot = 0; slot < this.slots; slot++) this.setAll(slot);
   }
 
+  setProvisional(slot: number, { from, end }: BitRange, ack: AwaitedAck): void {
+    for (let bit = from; bit < end; bit++)
+      this.provisional[slot]?.note(bit, ack, this.slotBits[slot]?.set(bit, bit + 1) === 1);
+  }
+  clearProvisional(slot: number, { from, end }: BitRange, ack: AwaitedAck): void {
+    for (let bit = from; bit < end; bit++)
+      if (this.provisional[slot]?.endsWith(bit, ack)) this.clearBits(slot, bit, bit + 1);
+  }
+  /** Some peer acks will never come. */
+  keepProvisional(): void {
+    for (const bits of this.provisional) bits.forget();
+  }
+
   /** `to` := `from`. */
   copySlot(from: number, to: number): void {
     const source = this.slotBits[from];
+    this.provisional[to]?.forget();
     if (source !== undefined && from !== to) this.slotBits[to]?.copy(source);
     this.partial[to] = this.isPartial(from);
     this.replaced[to] = this.isReplaced(from);
@@ -218,6 +236,7 @@ export class DeviceBitmap {
   }
   private mergeBits(from: number, to: number): number {
     const source = this.slotBits[from];
+    this.provisional[to]?.forget();
     return source === undefined || from === to ? 0 : (this.slotBits[to]?.merge(source) ?? 0);
   }
   /** Adds the bits of slot `from` to every slot but the `spared` ones. Returns how many bits are newly set. */
@@ -252,6 +271,7 @@ export class DeviceBitmap {
   }
   /** ORs a word received from a peer. Bits beyond the device are dropped. */
   orSlotWord(slot: number, index: number, value: number): void {
+    if (value !== 0) this.provisional[slot]?.forget(index * 32, index * 32 + 32);
     this.slotBits[slot]?.orWord(index, value);
   }
 

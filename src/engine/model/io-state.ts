@@ -287,6 +287,7 @@ export interface PeerWrite extends SectorRange {
   revokeIfLost(): void;
   setBitsForOthers(): void;
   setBitsFor(target: PeerDevice): void;
+  releaseEarly(): void;
   applyPeerAck(mask: number): void;
 }
 

@@ -5,6 +5,7 @@
  */
 import { ReplicationState } from '../../control/contract/states';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
+import { type AwaitedAck } from '../bitmap/provisional-bits';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
 import { type ResyncRequest, sourceRunOf } from '../model/resync-run';
 import { type SectorRange, without } from '../model/sector-range';
@@ -71,6 +72,16 @@ export function clearByReport(
 /** Some writes left the activity log before their peer ack, so only their out-of-sync bits record that a node may lack them. */
 const hasReleasedWrites = ({ io }: Connection): boolean =>
   (io.unacked.first()?.dagtag ?? Infinity) <= io.releasedUpTo;
+
+/** The node of `slot` has a write that left the activity log early: the bits that only this has set are cleared again. */
+export function clearProvisional(
+  bitmap: DeviceBitmap,
+  slot: number,
+  range: SectorRange,
+  ack: AwaitedAck,
+): void {
+  bitmap.clearProvisional(slot, bitmap.touchedBits(range.sector, range.sectors), ack);
+}
 
 /** `reporter` has our current UUID, and no bitmap UUID for that node. */
 export function clearByUuids(reporter: PeerDevice, node: number): void {

@@ -768,3 +768,14 @@ test.each(['refuse-writes', 'pull', 'hang'])(
     expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
   },
 );
+
+test.each([
+  ['two-disks-client', 'wait, 20000 ms', 0],
+  ['three-disks', 'detach a', 1],
+])('writes to parts of blocks through a full activity log cause no resync (%s)', (layout, step, resyncs) => {
+  const load = 'load writers=8 burst=16 later=6 eager=1 flushes=0.03 sectors=12 scatter=0.3 scattered=1';
+  const history = [...(layouts.get(layout) ?? []), load, 'write', step];
+  const trace: string[] = [];
+  expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
+  expect(trace.filter((line) => line.includes('Began resync as SyncTarget'))).toHaveLength(resyncs);
+});

@@ -5,6 +5,7 @@
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { DP } from '../../../wire/packets';
 import { type ExtentWaiter } from '../../disk/activity-log';
+import { type AwaitedAck } from '../../bitmap/provisional-bits';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledCopy } from '../../disk/buffer-pool';
 import { APP_WRITES, type Interval, IntervalKind, RESYNC_ON_DISK } from '../../model/interval-set';
@@ -12,7 +13,7 @@ import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { NO_DATA, type WriteOperation } from '../../model/write-request';
 import { noteHeldBlocks, presentBasis } from '../../out-of-sync/bitmap-basis';
-import { clearByReport, clearWritten } from '../../out-of-sync/clear-bits';
+import { clearByReport, clearProvisional, clearWritten } from '../../out-of-sync/clear-bits';
 import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
 import { takesOurBits } from '../../out-of-sync/set-bits';
 import { type DiskWaiter, type ErrnoCode, type Retained } from '../../ports';
@@ -35,6 +36,8 @@ export interface ReceivedWrite extends BlockRequest {
 
 /** Data of at least this many bytes are not copied, if the network port can retain its buffer. */
 const LARGE = 64 * 1024;
+/** Sectors. Provisional bits are kept one by one, so a larger discard sets ordinary ones. */
+const MOST_PROVISIONAL = 2048;
 
 const CONFLICTING = APP_WRITES | IntervalKind.PeerWrite | IntervalKind.ResyncWrite | IntervalKind.ResyncRead;
 
@@ -61,6 +64,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   private readonly resyncMarks = this.peerDevice.device.io.resyncMarks;
   /** Keeps the receive buffer with the data from being reused. */
   private retained: Retained | undefined;
+  /** Set when the write has left the activity log before its peer ack. */
+  private awaitedAck: AwaitedAck | undefined;
 
   constructor(
     readonly peerDevice: PeerDevice,
@@ -154,6 +159,9 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   private get alive(): boolean {
     return this.life === this.peerDevice.connection.io.life;
   }
+  private get getsPeerAck(): boolean {
+    return this.alive && this.peerDevice.connection.capabilities.knowsThirdNodes;
+  }
 
   private finish(stage: 'written' | 'failed', slotWithoutBits = -1): void {
     const { peerDevice, sector, sectors } = this;
@@ -176,8 +184,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       finishEpochs(connection);
     }
     peerDevice.io.countUnacked(-1);
-    const getsPeerAck = this.alive && connection.capabilities.knowsThirdNodes;
-    if (!getsPeerAck || this.backing.activityLog.starving) abandonPeerWrite(this);
+    if (!this.getsPeerAck || this.backing.activityLog.starving) abandonPeerWrite(this);
     wakeConflicts(device);
     connection.io.endDiskIo();
     this.backing.release();
@@ -225,12 +232,22 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.bitsSetFor |= 1 << target.peerNodeId;
   }
 
+  /** Gives up the write's extents before its peer ack, and sets it out of sync for the other nodes instead. */
+  releaseEarly(): void {
+    if (!this.holdsExtents) return;
+    const { io, peerNodeId } = this.peerDevice.connection;
+    io.releasedUpTo = Math.max(io.releasedUpTo, this.dagtag);
+    if (this.getsPeerAck && this.sectors <= MOST_PROVISIONAL)
+      this.awaitedAck = { writer: peerNodeId, dagtag: this.dagtag };
+    this.applyPeerAck(0);
+  }
+
   /**
    * The nodes of `mask` have this write, others may not (engine.md 10.5). Where a bit is set for the Primary itself, our blocks have
    * changed since the write, so no bit is cleared there.
    */
   applyPeerAck(mask: number): void {
-    const { peerDevice, sector, sectors, backing } = this;
+    const { peerDevice, sector, sectors, backing, awaitedAck } = this;
     const { connection, device } = peerDevice;
     const { bitmap, superblock } = backing;
     let taken = 0;
@@ -244,9 +261,12 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       if (nodeId === connection.peerNodeId) continue;
       if ((mask & (1 << nodeId)) === 0) {
         if ((this.bitsSetFor & (1 << nodeId)) !== 0) continue;
-        bitmap.setRange(slot, sector, sectors);
+        if (awaitedAck && this.holdsExtents)
+          bitmap.setProvisional(slot, bitmap.touchedBits(sector, sectors), awaitedAck);
+        else bitmap.setRange(slot, sector, sectors);
         tellSyncTarget(this, nodeId);
       } else if (this.stage !== 'failed') {
+        if (awaitedAck) clearProvisional(bitmap, slot, this, awaitedAck);
         // A resync may have replaced these blocks since, or be about to bring a later write.
         if (this.resyncMarks === device.io.resyncMarks) clearByReport(bitmap, slot, peerDevice, this);
         noteHeldBlocks(device, nodeId, this.uuid);
@@ -266,7 +286,7 @@ function tellSyncTarget(write: PeerWrite, nodeId: number): void {
 
 /** We will never learn which other nodes have the write: every slot but the lost Primary's is set (engine.md 6.1 step 8). */
 export function abandonPeerWrite(write: PeerWrite): void {
-  releaseEarly(write);
+  write.releaseEarly();
   for (const other of write.peerDevice.device.peerDevices)
     if (other !== write.peerDevice) noteWritesInDoubt(other);
 }
@@ -284,11 +304,5 @@ export function setUnackedBits(connection: Connection): void {
 
 /** The activity log is full of writes that await their peer ack: sets the bits of the finished ones and releases their extents. */
 export function releaseWrittenExtents(connection: Connection): void {
-  for (const write of connection.io.unacked.all()) if (write.finished) releaseEarly(write);
-}
-function releaseEarly(write: PeerWrite): void {
-  if (!write.holdsExtents) return;
-  const { io } = write.peerDevice.connection;
-  io.releasedUpTo = Math.max(io.releasedUpTo, write.dagtag);
-  write.applyPeerAck(0);
+  for (const write of connection.io.unacked.all()) if (write.finished) write.releaseEarly();
 }

@@ -212,6 +212,7 @@ function windUp(connection: Connection): void {
   forgetSentDagtag(connection);
   connection.receivedDagtag = false;
   for (const peerDevice of connection.peerDevices) {
+    if (unacked.length > 0) peerDevice.device.backing?.bitmap.keepProvisional();
     peerDevice.device.io.recentWrites.forget(connection.peerNodeId);
     peerDevice.io.countPending(-peerDevice.io.repliesOut.size);
     for (const read of peerDevice.io.repliesOut.takeAll()) read.release();
