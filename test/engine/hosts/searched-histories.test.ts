@@ -615,13 +615,15 @@ test.each([
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
 
-test('a disk that has failed every read for a moment is detached, since it may have lost its cache', () => {
-  const steps =
-    'load reads=0.9 writers=8 burst=40 think=100; hang b, 100 ms; pull a, 2000 ms; mend a, 2000 ms; mend b';
+test.each([
+  ['pull a', 'the disk may have lost unflushed writes.'],
+  ['fail a reads', 'The disk fails every read.'],
+])('a disk that has failed every read for a moment is detached (%s)', (fault, reason) => {
+  const steps = `load reads=0.9 writers=8 burst=40 think=100; hang b, 100 ms; ${fault}, 2000 ms; mend a, 2000 ms; mend b`;
   const history = [...(layouts.get('three-disks-io-error') ?? []), steps];
   const trace: string[] = [];
   const finding = playHistory(parseHistory(history.join('; ')), (line) => trace.push(line));
-  expect(trace.join('\n')).toContain('The disk fails every read.');
+  expect(trace.join('\n')).toContain(reason);
   expect(finding).toBeUndefined();
 });
 
@@ -643,7 +645,7 @@ test("a diskless Primary's second crash does not make it forget that a disk has 
   ]);
 });
 
-/** These cost an outage. A cluster that does not heal would be the worse finding. */
+/** Most cost an outage. A cluster that does not heal would be the worse finding. */
 test.each([
   [
     'no node is promoted on the data of a hanging disk that could not yet say that it is Consistent',
@@ -661,13 +663,13 @@ test.each([
     'a UUID that one node has withdrawn and another has taken is no unrelated data',
     'five-disks-io-error',
     'load later=2 think=100 flushes=0.03 sectors=12 scatter=0.3; idle, until packet 4; wait, 2 ms; busy, until packet 1; wait, 0.033 ms; crash b,; crash a',
-    'a gets an I/O error although a majority is well and connected',
+    undefined,
   ],
   [
     'a postponed write that fails in the end leaves no out-of-sync bits behind',
     'two-disks-client',
     'load writers=8 later=6 think=10 eager=1 flushes=0.4 fua=0.1 zeros=0.2 reads=0.4 overlaps=1 sectors=12 scatter=0.3; lag a c 62,; hang b; wait, 70000 ms; stop-service; kill b; start-service',
-    'c does not serve although a majority is well and connected',
+    undefined,
   ],
   [
     "a former Primary's failed write holds up no resync",
