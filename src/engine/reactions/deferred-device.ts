@@ -73,16 +73,18 @@ function leaveDisk(node: DeviceChange): void {
 }
 
 /**
- * A diskless Secondary connects with a current UUID that we never had. It accepts us only if it knows ours to be older, so we outdate our
- * disk: the vote of a node whose disk has failed could otherwise give us quorum with old data.
+ * Our disk meets, by a connect or an attach, a diskless Secondary with a current UUID that it never had. That node accepts us only if it
+ * knows ours to be older, so we outdate our disk: the vote of a node whose disk has failed could otherwise give us quorum with old
+ * data.
  */
 export function outdateBehindDisklessPeer(node: DeviceChange): void {
   const { device } = node;
-  if (node.old.haveQuorum || device.now.disk <= Outdated || !node.peers.some(bringsUnknownUuid)) return;
+  if (node.old.haveQuorum || device.now.disk <= Outdated) return;
+  const attaches = node.old.disk < Inconsistent && node.new.disk === DiskState.Consistent;
+  const met = node.peers.filter(({ link }) => attaches || link.old.peerRole === Role.Unknown);
+  if (!met.some(bringsUnknownUuid)) return;
   setState(device, { disk: Outdated }, { tag: 'connected', hard: true });
 }
 
 const bringsUnknownUuid = ({ peerDevice: { device, peerUuid }, link, new: now }: PeerDeviceChange): boolean =>
-  goes(link, 'peerRole', Role.Unknown, Role.Secondary) &&
-  now.pdsk === Diskless &&
-  isUnknownTo(device, peerUuid);
+  link.new.peerRole === Role.Secondary && now.pdsk === Diskless && isUnknownTo(device, peerUuid);
