@@ -26,6 +26,7 @@ export function setMembers(resource: Resource, members: NodeMask): void {
   resource.members = members;
   const gone = (before | resource.reachedByOthers) & complement(members);
   resource.leftTogether = gone === NO_NODES ? resource.leftTogether & complement(members) : gone;
+  resource.reachedByOthers &= complement(members);
   const reached = members & complement(directlyConnected(resource));
   for (const device of resource.devices) {
     device.known.mayHaveMetOthers |= reached;

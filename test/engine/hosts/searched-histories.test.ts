@@ -10,6 +10,7 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  ['tiebreaker', 'manager b; isolate a,; isolate c; heal b c; heal a b; unplug a b; reload c'],
   ['tiebreaker-io-error', 'freeze a; refuse-writes b; refuse-writes a; thaw a; mend a; down b; down a'],
   ['tiebreaker-io-error', 'load burst=0 eager=1; slow-disk a 10,; refuse-writes a, 91 ms; isolate c'],
   [
