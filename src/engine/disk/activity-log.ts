@@ -29,7 +29,7 @@ import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
 import { ExtentForecast } from './extent-forecast';
 import { AL_EXTENT_SECTORS, extentOfSector, pagesOfExtents, Slot } from './extents';
-import { flushBefore, type MetaDataTarget, MetaDataWriter } from './meta-data-writer';
+import { secureWrites, type MetaDataTarget, MetaDataWriter } from './meta-data-writer';
 
 /** An extent is dropped after IDLE_TICKS idle ticks of TICK milliseconds each, unless the log holds only FEW extents. */
 const [IDLE_TICKS, TICK, FEW] = [10, 60_000, 256];
@@ -380,7 +380,7 @@ export class ActivityLog extends MetaDataWriter {
     };
     const flush = (): void => {
       if (target.dataDisk.isFlushedSince(this.evictedSince) && bitmapWriter.isFlushed) write();
-      else flushBefore(target, unlessFailed(onDiskDone, write));
+      else secureWrites(target, unlessFailed(onDiskDone, write));
     };
     if (evicted.length === 0) return write();
     const pages = pagesOfExtents(target.bitmap, evicted);

@@ -7,7 +7,7 @@ import { BITMAP_PAGE_BYTES } from '../bitmap/device-bitmap';
 import { PAGE_CLEARED, PAGE_SET } from '../bitmap/dirty-pages';
 import { type DiskWaiter, Errno, type ErrnoCode } from '../ports';
 import { type Done, forAll, unlessFailed } from './disk-batch';
-import { flushBefore, MetaDataWriter } from './meta-data-writer';
+import { secureWrites, MetaDataWriter } from './meta-data-writer';
 
 /** Contiguous pages are written together, at most this many. */
 const RUN_PAGES = 64;
@@ -70,7 +70,7 @@ export class BitmapWriter extends MetaDataWriter {
     const finish: Done = (error) => this.finish(job, pages, error);
     const goOn = (): void => (next < 0 ? finish(0) : this.begin(job, next));
     const write = (): void => this.write(job, runs, unlessFailed(finish, goOn));
-    if (hasClearedBits) flushBefore(this.target, unlessFailed(finish, write));
+    if (hasClearedBits) secureWrites(this.target, unlessFailed(finish, write));
     else write();
   }
 

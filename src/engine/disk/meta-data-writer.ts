@@ -2,7 +2,7 @@
 import { type Layout } from '../../metadata/layout';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
-import { type Scheduler, type Task } from '../ports';
+import { Errno, type Scheduler, type Task } from '../ports';
 import { SingleTask } from '../single-task';
 import { type Done, forAll } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
@@ -76,6 +76,8 @@ export interface MetaDataTarget {
   diskFlushes(): boolean;
   /** The disks are closed, or about to be: nothing may be written any more. */
   readonly closed: boolean;
+  /** The disk is being detached for an error with which it may have dropped its cache. */
+  readonly hasLostCache: boolean;
   /** False while the stored superblock lacks PRIMARY_IND or a larger size, without which apply-al ignores the log. */
   isReadyForWrites(): boolean;
   /** `done` is called when both are stored, or with an error. */
@@ -96,4 +98,9 @@ export function flushBefore(target: MetaDataTarget, done: Done): void {
   if (target.mdFlushes()) forAll(target.disks, (disk, waiter) => disk.flush(waiter), done);
   else if (metaDisk !== dataDisk && target.diskFlushes()) dataDisk.flush({ onDiskDone: done });
   else done(0);
+}
+
+/** As `flushBefore`, for meta-data that rely on earlier writes: a disk that has dropped these may still accept the flush. */
+export function secureWrites(target: MetaDataTarget, done: Done): void {
+  flushBefore(target, (error) => done(error || (target.hasLostCache ? Errno.EIO : 0)));
 }

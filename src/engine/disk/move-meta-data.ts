@@ -12,7 +12,7 @@ import { encodeSuperblock09 } from '../../metadata/superblock-09';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from './backing-device';
 import { type Done, unlessFailed } from './disk-batch';
-import { flushBefore } from './meta-data-writer';
+import { flushBefore, secureWrites } from './meta-data-writer';
 import { distrustful, summaryOf } from './superblock-writer';
 
 type Step = (next: Done) => void;
@@ -81,7 +81,7 @@ export class MetaDataMove {
     const ring = this.backing.activityLog.copyRing(this.geometry);
     this.backing.metaDisk.write(this.to.alByte, ring, false, { onDiskDone: next });
   };
-  private readonly flush: Step = (next) => flushBefore(this.backing, next);
+  private readonly flush: Step = (next) => secureWrites(this.backing, next);
   /** What the superblock says about the new place. */
   private get offsets() {
     const { mdSizeSect, alOffset, bmOffset } = this.to;

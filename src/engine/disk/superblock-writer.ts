@@ -11,7 +11,7 @@ import { Errno, type TimerHandle, type TimerWaiter } from '../ports';
 import { type ActivityLog } from './activity-log';
 import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
-import { flushBefore, type MetaDataTarget, MetaDataWriter } from './meta-data-writer';
+import { flushBefore, type MetaDataTarget, MetaDataWriter, secureWrites } from './meta-data-writer';
 
 const DIRTY_MILLISECONDS = 5000;
 
@@ -133,8 +133,9 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
       this.schedule();
     };
     const clearsPrimaryFlag = (this.durable.flags & ~trusted.flags & DeviceFlag.PRIMARY_IND) !== 0;
-    const write = (): void => this.write(bytes, onDiskDone);
-    if (followsBitmap || clearsPrimaryFlag) this.bitmapWriter.writeDirty(unlessFailed(onDiskDone, write));
+    const needsBitmap = followsBitmap || clearsPrimaryFlag;
+    const write = (): void => this.write(bytes, needsBitmap ? secureWrites : flushBefore, onDiskDone);
+    if (needsBitmap) this.bitmapWriter.writeDirty(unlessFailed(onDiskDone, write));
     else write();
   }
 
@@ -146,11 +147,11 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     return withBases({ ...superblock, flags: (superblock.flags | kept) >>> 0 }, this.bases);
   }
 
-  private write(bytes: Uint8Array, onDiskDone: Done): void {
+  private write(bytes: Uint8Array, flush: typeof flushBefore, onDiskDone: Done): void {
     const { layout, metaDisk } = this.target;
     const write = (): void =>
       metaDisk.write(layout.superblockByte, bytes, this.target.mdFlushes(), { onDiskDone });
-    flushBefore(this.target, unlessFailed(onDiskDone, write));
+    flush(this.target, unlessFailed(onDiskDone, write));
   }
 }
 

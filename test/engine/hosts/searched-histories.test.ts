@@ -10,6 +10,10 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  [
+    'three-disks-io-error',
+    'manager b; load seed=537 writers=2 burst=2 later=2 think=100 eager=1 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; slow-disk a 89,; lag a c 4.9 data,; slow-disk b 18,; lag b a 40 data,; lag c a 50 data,; lag c b 34 data,; pull c, until completion 2; resize-clean a, until completion 2; refuse-writes a, until disk-operation 4; mend a',
+  ],
   ['tiebreaker', 'manager b; isolate a,; isolate c; heal b c; heal a b; unplug a b; reload c'],
   ['tiebreaker-io-error', 'freeze a; refuse-writes b; refuse-writes a; thaw a; mend a; down b; down a'],
   ['tiebreaker-io-error', 'load burst=0 eager=1; slow-disk a 10,; refuse-writes a, 91 ms; isolate c'],

@@ -19,9 +19,11 @@ function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
   // The disk may have dropped its cache, so after a crash of the daemon the activity log counts, as after a power cut.
   device.backing?.bitmap.setComplete(false);
+  const isKept = device.diskOptions?.onIoError === 'pass_on' && kind === 'data';
+  if (!isKept) device.backing?.noteFailed();
   if (device.now.disk <= DiskState.Failed) return;
   noteDiskRefusal(device, causeOf(device, place));
-  if (device.diskOptions?.onIoError === 'pass_on' && kind === 'data') {
+  if (isKept) {
     logLine(device, 'error', `Local IO failed in ${place}.`);
     if (device.now.disk > DiskState.Inconsistent) changeLater(device, DiskState.Inconsistent);
     return;
