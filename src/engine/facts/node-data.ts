@@ -173,10 +173,10 @@ function mayOwnDiskBeCurrent(device: Device, report: PeerUuids): boolean {
   const isExposed = (uuid: bigint): boolean => uuid !== 0n && standsForExposed(device, uuid);
   const reported = reportedBitmapUuid(report, resource.nodeId);
   if (readBitmapUuid(reported) !== 'behind') return true;
-  // The peer has not reported the end of a resync: its bitmap UUID is older than what our disk holds.
-  return (
-    [currentUuidOf(device), device.known.lastDiskUuid].some(isExposed) && !sameUuid(reported, exposedUuid)
-  );
+  // The peer may not have stored the end of a resync, so its bitmap UUID proves nothing of a disk that we have not read since our start.
+  const seen = [currentUuidOf(device), device.known.lastDiskUuid];
+  const isUnread = !device.hasWritten && seen.every((uuid) => uuid === 0n);
+  return (isUnread || seen.some(isExposed)) && !sameUuid(reported, exposedUuid);
 }
 
 // --- the disk that a Primary has lost

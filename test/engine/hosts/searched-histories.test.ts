@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'tiebreaker-io-error',
+    'manager b; refuse-writes b; mend b,; wait, 13 ms; invalidate-remote c a, until change 2; refuse-writes b, until disk-operation 2; power-off b,; power-off a; up a; up b',
+  ],
+  [
     'three-disks-io-error',
     'manager b; load seed=537 writers=2 burst=2 later=2 think=100 eager=1 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; slow-disk a 89,; lag a c 4.9 data,; slow-disk b 18,; lag b a 40 data,; lag c a 50 data,; lag c b 34 data,; pull c, until completion 2; resize-clean a, until completion 2; refuse-writes a, until disk-operation 4; mend a',
   ],
