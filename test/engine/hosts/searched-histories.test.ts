@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks',
+    'load seed=111 writers=4 later=2 think=10 flushes=0.03 zeros=0.2 reads=0.1 sectors=12 scatter=0.3; csums-alg crc32c; lag a c 43,; slow-disk b 5.3,; wait, 270 ms; power-off c, until disk-operation 7; up c, until change 7; refuse-writes a, until change 5; power-off a, until change 1; mend a,; wait, until disk-operation 20; replace c; up a; replace b',
+  ],
+  [
     'tiebreaker-io-error',
     'manager b; refuse-writes b; mend b,; wait, 13 ms; invalidate-remote c a, until change 2; refuse-writes b, until disk-operation 2; power-off b,; power-off a; up a; up b',
   ],

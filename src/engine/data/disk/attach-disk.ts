@@ -98,6 +98,8 @@ function closeDisk(device: Device, backing: BackingDevice): void {
   // A flush for a barrier, or another late request, may have begun while the last state was being written.
   if (!backing.isQuiet) return backing.whenIdle(() => closeDisk(device, backing));
   device.io.nextTransaction = backing.activityLog.nextTransaction;
+  // The next disk may be another one: late answers to this one's resync requests must clear no bits there.
+  device.io.countLostWrite();
   cancelLazyWrite(device);
   noteDetached(device, backing.superblock.currentUuid);
   setState(device, { disk: DiskState.Diskless }, { hard: true, tag: 'go-diskless' });
