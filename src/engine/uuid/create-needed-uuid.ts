@@ -2,6 +2,7 @@
 import { DiskState } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
 import { hasWritesInLog } from '../facts/unflushed-writes';
+import { sameUuid } from '../model/lineage';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { checkPeers } from '../send/keep-alive';
 import { needUuidForAbsentDisks } from '../state/need-new-uuid';
@@ -49,7 +50,11 @@ function create(device: Device): void {
     const former = currentUuidOf(device);
     newCurrentUuid(device, false, (isSettled) => {
       if (!isSettled) return end(device, false);
-      whenFollowed(device, former, () => whenClusterKnows(device, () => end(device, mayWrite(device))));
+      const isFormer = (): boolean => sameUuid(currentUuidOf(device), former);
+      const isCreated = !isFormer();
+      // A handshake may take the UUID back meanwhile, and then fail. The reason for a new one remains.
+      const finish = (): void => end(device, mayWrite(device) && !(isCreated && isFormer()));
+      whenFollowed(device, former, () => whenClusterKnows(device, finish));
     });
   });
 }

@@ -12,6 +12,10 @@ test.each([
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
     'three-disks',
+    'slow-disk b 57,; slow-disk c 47,; reload c, until change 1; refuse-writes a, until disk-operation 1; refuse-writes b, until change 5; mend b,; slow-disk b 81,; wait, until change 13; mend a,; slow-disk a 27,; wait, until change 7; wait, until change 5; power-off b, until disk-operation 1; up b',
+  ],
+  [
+    'three-disks',
     'load seed=111 writers=4 later=2 think=10 flushes=0.03 zeros=0.2 reads=0.1 sectors=12 scatter=0.3; csums-alg crc32c; lag a c 43,; slow-disk b 5.3,; wait, 270 ms; power-off c, until disk-operation 7; up c, until change 7; refuse-writes a, until change 5; power-off a, until change 1; mend a,; wait, until disk-operation 20; replace c; up a; replace b',
   ],
   [
