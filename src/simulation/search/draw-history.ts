@@ -20,6 +20,10 @@ const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compar
   .concat('disk(', 'pdsk(', 'conn(', 'repl(', 'quorum(', 'role(')
   .concat('-> UpToDate', '-> Outdated', '-> Inconsistent', '-> Failed', '-> Connected');
 
+/** `plain`: no random delays. `short-faults`: only faults that drop a cache, and steps a few disk operations or state changes apart. */
+type Style = 'usual' | 'plain' | 'short-faults';
+const SHORT_FAULTS = ['pull', 'refuse-writes', 'refuse-writes', 'power-off'];
+
 class Drawing {
   /** Most milliseconds of a slow link and of a slow disk, and how many of them are slow. */
   private readonly speeds: { readonly link: number; readonly disk: number; readonly share: number };
@@ -41,12 +45,11 @@ class Drawing {
     private readonly random: RandomStream,
     private readonly lines: string[],
     private readonly left: { faults: number; operations: number },
-    isPlain: boolean,
+    private readonly style: Style,
   ) {
     const [link, disk] = [random.pick([0, 2, 10, 80]), random.pick([0, 2, 10, 100])];
-    this.speeds = isPlain
-      ? { link: 0, disk: 0, share: 0 }
-      : { link, disk, share: random.pick([0.2, 0.5, 1]) };
+    this.speeds =
+      style === 'plain' ? { link: 0, disk: 0, share: 0 } : { link, disk, share: random.pick([0.2, 0.5, 1]) };
     this.hurry = random.pick([0.5, 0.85, 1]);
     this.calm = random.pick([0, 0, 0.1, 0.4]);
     this.diligence = random.pick([0.2, 0.35, 0.5]);
@@ -56,6 +59,15 @@ class Drawing {
     this.faults = some(FAULTS);
     this.operations = some(OPERATIONS);
     this.pauses = some(this.kindsOfPauses());
+    if (style !== 'short-faults') return;
+    const until = (what: string, most: number) => () => `, until ${what} ${random.between(1, most)}`;
+    this.pauses = [
+      until('disk-operation', 4),
+      until('disk-operation', 25),
+      until('change', 1),
+      until('change', 14),
+    ];
+    [this.faults, this.hurry, this.calm, this.diligence] = [SHORT_FAULTS, 1, 0, 0.6];
   }
 
   begin(): void {
@@ -65,7 +77,7 @@ class Drawing {
 
   play(): void {
     const { random } = this;
-    const fitting = patternsWithin(this.left);
+    const fitting = this.style === 'short-faults' ? [] : patternsWithin(this.left);
     const pattern =
       fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.45) && random.pick(fitting);
     for (let turns = 10 * (this.stepsLeft + 4); turns > 0; turns--) {
@@ -254,7 +266,7 @@ class Drawing {
 export function drawHistory(
   layout: readonly string[],
   seed: number,
-  limits: Limits,
+  limits: Limits & { readonly hasShortFaults?: boolean },
   pattern?: readonly Move[],
 ): { readonly lines: readonly string[]; readonly findings: readonly Finding[]; readonly drawn: Limits } {
   const random = RandomStream.fromSeed(seed);
@@ -266,7 +278,8 @@ export function drawHistory(
   const most = { faults: upTo(limits.faults), operations: upTo(limits.operations) };
   const left = { ...most };
   const { findings } = withCluster(managed, (cluster) => {
-    const drawing = new Drawing(cluster, random, lines, left, isPlain);
+    const style = limits.hasShortFaults ? 'short-faults' : 'usual';
+    const drawing = new Drawing(cluster, random, lines, left, isPlain ? 'plain' : style);
     drawing.begin();
     if (pattern === undefined) drawing.play();
     else drawing.playOnly(pattern);

@@ -14,6 +14,7 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --faults N      at most so many in a history
   --operations N  the same for operations (default of both: 2 and 1, or 6 and 5 in every third history)
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
+  --short-faults  only disks and hosts that drop their caches and are back at once
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
@@ -33,6 +34,7 @@ function readCommand() {
       ...numbers,
       layout: { ...text, multiple: true },
       all: flag,
+      'short-faults': flag,
       branches: flag,
     },
   });
@@ -44,6 +46,7 @@ function readCommand() {
   };
   return {
     ...values,
+    hasShortFaults: values['short-faults'] === true,
     layouts: new Map([...layouts].filter(([name]) => names?.includes(name) ?? true)),
     histories,
     seconds: numberOf(values.seconds, 1) ?? (histories === Infinity ? 60 : Infinity),

@@ -33,6 +33,7 @@ export interface SearchOptions {
   readonly seed: number;
   /** Each history draws one of them. The last are the widest. */
   readonly limits: readonly Limits[];
+  readonly hasShortFaults?: boolean;
 }
 
 type NamedLayout = readonly [name: string, settings: readonly string[]];
@@ -66,7 +67,12 @@ export function searchOne(options: SearchOptions, index: number): Found | undefi
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const limits = (pattern && options.limits.at(-1)) ?? random.pick(options.limits);
-  const { lines, findings, drawn } = drawHistory(settings, seed, limits, pattern);
+  const { lines, findings, drawn } = drawHistory(
+    settings,
+    seed,
+    { ...limits, hasShortFaults: options.hasShortFaults === true },
+    pattern,
+  );
   const worst = worstOf(findings.filter((one) => !isCounted(one, drawn))) ?? worstOf(findings);
   return worst && { ...worst, layout, lines, isCounted: isCounted(worst, drawn) };
 }
