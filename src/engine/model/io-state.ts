@@ -132,7 +132,7 @@ export class DeviceIo {
   waiting = new Fifo<WriteRequest | ReadRequest>();
   conflicts: ConflictWaiter[] = [];
   readonly conflictTask = new SingleTask();
-  /** Writes, ours and peers', that were admitted but did not reach the disk. A detach counts as one. */
+  /** Writes, ours and peers', that were admitted but did not reach the disk. A detach, here or on a sync source, counts as one. */
   lostWrites = 0;
   /** The last read that met a bad block on every disk, until it succeeds, is overwritten, or the state changes. */
   badRead: SectorRange | undefined;

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'tiebreaker-io-error',
+    'load seed=718 writers=8 burst=6 later=2 reads=0.4 sectors=40; slow-disk a 16,; pull a, until disk-operation 13; refuse-writes b,; mend a,; wait; mend b,; slow-disk b 51,; wait, until change 3; wait, 0.0083 ms; wait, 380 ms; pull a, until disk-operation 2; mend a',
+  ],
+  [
     'three-disks',
     'slow-disk b 57,; slow-disk c 47,; reload c, until change 1; refuse-writes a, until disk-operation 1; refuse-writes b, until change 5; mend b,; slow-disk b 81,; wait, until change 13; mend a,; slow-disk a 27,; wait, until change 7; wait, until change 5; power-off b, until disk-operation 1; up b',
   ],

@@ -1,5 +1,5 @@
 /** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
-import { ConnectionState, ReplicationState } from '../../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
 import { isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
 import { becomes } from '../../facts/transitions';
 import { isBlocked } from '../../facts/may-write';
@@ -38,6 +38,8 @@ export function stateCommitted(change: StateChange): void {
       const { peerDevice, old } = peer;
       // Not for a connect, which commits some time after the comparison: there the compared UUID counts.
       if (old.repl !== Off && becomes((side) => peer[side].repl === WFBitMapT)) noteHandshakeUuid(peerDevice);
+      // The source may have read its last answers from a cache that is lost now: they must clear no bits of the next resync.
+      if (isSyncTarget(old.repl) && peer.new.pdsk <= DiskState.Failed) device.io.countLostWrite();
       if (isBitmapExchange(old.repl) && peer.new.repl <= Established) {
         // The bitmap exchange was aborted (a disk was lost): the next one starts from the beginning.
         peerDevice.session.peerBitmap.endTransfer();
