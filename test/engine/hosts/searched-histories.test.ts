@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks',
+    'manager b; load flushes=0.03; slow-disk c 8.6,; verify a b; wait, 1.6 ms; power-off a, until change 1; refuse-writes b; refuse-writes c; up a, until disk-operation 3; mend b',
+  ],
+  [
     'tiebreaker-io-error',
     'load seed=718 writers=8 burst=6 later=2 reads=0.4 sectors=40; slow-disk a 16,; pull a, until disk-operation 13; refuse-writes b,; mend a,; wait; mend b,; slow-disk b 51,; wait, until change 3; wait, 0.0083 ms; wait, 380 ms; pull a, until disk-operation 2; mend a',
   ],

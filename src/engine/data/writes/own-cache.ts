@@ -9,7 +9,7 @@ import { getsEstablished, hasAccessibleData, peerSays } from '../../facts/derive
 import { becomes, ceases } from '../../facts/transitions';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
-import { isElsewhere } from '../../facts/unflushed-writes';
+import { isElsewhere, mayLackAcknowledged } from '../../facts/unflushed-writes';
 import { equivalentUuids } from '../../facts/unused-uuid';
 import { type OpenedBy } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
@@ -79,6 +79,12 @@ function losesInherited(node: DeviceChange): boolean {
   return peers.some((peer) => becomesUpToDate(peer) && peerMayLackWrites(peer.peerDevice));
 }
 
+/** Our Inconsistent disk has lost its sync source, and the next one may lack writes that it has acknowledged. */
+const getsOlderData = (node: DeviceChange): boolean =>
+  node.new.disk === DiskState.Inconsistent &&
+  !hasAccessibleData(node, 'old') &&
+  node.peers.some((peer) => becomesUpToDate(peer) && mayLackAcknowledged(peer.peerDevice));
+
 /** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
 export function followOwnCache(node: DeviceChange): void {
   const { device, old, new: now, peers } = node;
@@ -90,7 +96,7 @@ export function followOwnCache(node: DeviceChange): void {
     io.inheritedUuid = 0n;
     return;
   }
-  if (losesInherited(node)) failNextFlush(device, 'once');
+  if (losesInherited(node) || getsOlderData(node)) failNextFlush(device, 'once');
   const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
