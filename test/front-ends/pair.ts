@@ -26,7 +26,8 @@ resource r0 {
 
 /**
  * Scripts have the devices `$A` and `$B`, `on HOST COMMAND...`, `soon CONDITION`, `sysfs DEVICE`, and `role_is HOST ROLE`, which
- * reads the log: in a guest each start of Node takes seconds.
+ * reads the log: in a guest each start of Node takes seconds. `unmount` also removes the copies of the mount in the mount namespaces
+ * that other tests have made meanwhile.
  */
 const prelude = ({ driver, folder }: Place): string => `set -euo pipefail
 cd ${asOneWord(folder)}
@@ -35,6 +36,7 @@ export UDRBD_CONFIG=$PWD/drbd.conf UDRBD_BLOCK_DEVICES=yes UDRBD_BLOCK_DRIVER=${
 A=$PWD/dev-alpha/drbd0 B=$PWD/dev-beta/drbd0
 on() { __DRBD_NODE__=$1 UDRBD_RUN_DIR=$PWD/$1 UDRBD_DEVICE_DIR=$PWD/dev-$1 "\${@:2}"; }
 soon() { local end=$((SECONDS + 120)); until eval "$1"; do [ $SECONDS -lt $end ] || { echo "never: $1" >&2; return 1; }; sleep 0.3; done; }
+unmount() { umount mnt; rmdir mnt; mkdir mnt; }
 sysfs() { readlink -f /sys/dev/block/$(stat -Lc %Hr:%Lr $1); }
 role_is() { [ "$(grep -oE ' role\\( [A-Za-z]+ -> [A-Za-z]+' $1/drbdd.log | tail -n 1 | cut -d ' ' -f 5)" = $2 ]; }`;
 

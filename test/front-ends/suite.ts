@@ -118,7 +118,7 @@ function holders({ it, driver, pair }: Subject): void {
       mknod part b $(tr : ' ' <$(sysfs $A)/$(basename $part)/dev) &&
       mkfs.ext4 -qF -O ^has_journal part && mount part mnt && on alpha drbdsetup secondary r0`);
     expect(refusal).toContain('Device is held open by someone');
-    await pair().run(`umount mnt; soon 'delpart $A 1'; soon 'role_is alpha Secondary'`);
+    await pair().run(`unmount; soon 'delpart $A 1'; soon 'role_is alpha Secondary'`);
   });
 
   it('a mount promotes, and why names the front end', async () => {
@@ -176,7 +176,7 @@ function growth({ it, driver, pair }: Subject): void {
     const isLate = driver === 'ublk' && warnings !== '0';
     expect(size).toBe(isLate ? '25124864' : '33513472');
     if (isLate) expect(await pair().run('cat alpha/drbdd.log')).toContain('drbd0 grows when it is closed');
-    await pair().run(`umount mnt; soon '[ "$(blockdev --getsize64 $A 2>/dev/null)" = 33513472 ]'
+    await pair().run(`unmount; soon '[ "$(blockdev --getsize64 $A 2>/dev/null)" = 33513472 ]'
       e2fsck -fn $A; ${SAME_DISKS}`);
   });
 }
