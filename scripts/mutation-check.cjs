@@ -61,8 +61,8 @@ const mutations = [
   {
     name: 'mark-cleared-before-the-bitmap',
     file: 'disk/superblock-writer.ts',
-    find: 'if (followsBitmap || clearsPrimaryFlag)',
-    replace: 'if (followsBitmap)',
+    find: 'followsBitmap || clearsPrimaryFlag;',
+    replace: 'followsBitmap;',
   },
   {
     name: 'stale-read-of-a-target',
