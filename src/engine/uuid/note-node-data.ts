@@ -8,6 +8,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { hasOwnData } from '../facts/node-data';
 import { mayHaveEndedResync } from '../facts/absent-disk';
+import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { hasNode, nodesOf, NO_NODES, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
@@ -15,7 +16,6 @@ import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { takeBackVote } from './store-vote';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
-import { noteUsed } from './unused-uuids';
 import { getsBitsOnly, isPromotion, isSyncSource, shouldReplicate } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
 import { reportsUuid, sameUuid } from '../model/lineage';
@@ -161,8 +161,18 @@ export function noteNewCurrentUuid(device: Device): void {
   }
 }
 
+/** Reverses `noteNewCurrentUuid`. The history has the former UUID if any node with an older bitmap UUID may have had it. */
+export function noteUuidTakenBack(device: Device, former: bigint): void {
+  const { historyUuids, peers } = superblockOf(device);
+  if (!historyUuids.some((uuid) => sameUuid(uuid, former))) return;
+  peers.forEach((slot, node) => {
+    if (slot.bitmapIndex < 0 || slot.bitmapUuid === 0n) return;
+    device.known.mayBeOnCurrent |= nodeBit(node);
+    slot.flags = (slot.flags | PeerFlag.CONNECTED) >>> 0;
+  });
+}
+
 export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
-  noteUsed(device);
   if (!isOnOwnDisk) device.known.lostDiskUuid = 0n;
   for (const peer of device.peerDevices) if (peer.refusedWrite !== undefined) peer.refusedWrite = 'completed';
 }

@@ -17,6 +17,7 @@ import { committedDevice, type DeviceChange } from '../model/state-change';
 import { nodeBit } from '../node-mask';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { setExposedUuid } from '../state/exposed-uuid';
+import { noteUuidTakenBack } from './note-node-data';
 import { takeBackVote } from './store-vote';
 import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
@@ -115,6 +116,7 @@ export function takeBackOnDisk(device: Device): void {
   peers.forEach(({ bitmapUuid }, node) => {
     if (sameUuid(bitmapUuid, predecessor)) setBitmapUuid(device, node, 0n);
   });
+  noteUuidTakenBack(device, predecessor);
   setCurrentUuid(device, predecessor);
   pushHistory(device, currentUuid);
   syncMetadata(device);

@@ -60,6 +60,8 @@ import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
 import { receiveNewCurrent } from '../../../src/engine/uuid/receive-new-current';
 import { receiveUuids } from '../../../src/engine/uuid/receive-uuids';
 import { finishResyncAsTarget } from '../../../src/engine/uuid/resync-uuids';
+import { takeBackOnDisk } from '../../../src/engine/uuid/unused-uuids';
+import { needsNewCurrentUuid } from '../../../src/engine/facts/node-data';
 import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import {
   attachBacking,
@@ -134,6 +136,19 @@ describe('a Primary with a disk', () => {
     expect([superblock.currentUuid, superblock.historyUuids[0]]).toEqual([SECOND, SECOND]);
     world.settle();
     expect(sameUuid(superblock.currentUuid, SECOND)).toBe(false);
+  });
+
+  test('creates another UUID after it has withdrawn the one that left an absent disk behind', () => {
+    const { world, device, superblock, b, c } = host(UpToDate, SECOND, Role.Primary);
+    sees(b, Established, UpToDate, SECOND).bitmapUuids[c.peerNodeId] = FIRST;
+    setBitmapUuid(device, c.peerNodeId, FIRST);
+    setBits(c, 1);
+    device.known.mayBeOnCurrent = nodeBit(c.peerNodeId);
+    newCurrentUuid(device, false);
+    world.settle();
+    setBitmapUuid(device, device.resource.nodeId, (superblock.currentUuid ^ SECOND) & ~1n);
+    takeBackOnDisk(device);
+    expect([sameUuid(superblock.currentUuid, SECOND), needsNewCurrentUuid(device)]).toEqual([true, true]);
   });
 
   test('remembers what a slot counted from before a full sync', () => {

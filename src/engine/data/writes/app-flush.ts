@@ -14,6 +14,7 @@ import { type Device, type Resource, wantsBitmap } from '../../model/objects';
 import { type DiskWaiter, Errno, type ErrnoCode, type Task, flushFailed } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
+import { noteUsed } from '../../uuid/unused-uuids';
 import { handleFlushError } from '../disk/disk-errors';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
@@ -53,7 +54,10 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
     if (outcome === undefined) return;
     const { resource } = this.device;
     // This flush succeeds on the peers' copies alone, so our failed disk no longer counts as having all completed writes.
-    if (outcome === 0 && mayHaveLostCache(this.device)) noteCompletedWrite(this.device, false);
+    if (outcome === 0 && mayHaveLostCache(this.device)) {
+      noteUsed(this.device);
+      noteCompletedWrite(this.device, false);
+    }
     this.isCompleted = true;
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);

@@ -15,6 +15,7 @@ import { logLine } from '../../model/object-log';
 import { type Connection, type Device } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
+import { noteUsed } from '../../uuid/unused-uuids';
 import { isWithheld } from './confirm-uuid';
 import { noteCachedWrite, noteDroppedWrite } from './own-cache';
 
@@ -41,6 +42,7 @@ const isTooMuch = ({ data, device }: WriteRequest): boolean =>
 export function retainData(request: WriteRequest): void {
   const { device } = request;
   const { io } = device;
+  noteUsed(device);
   noteCompletedWrite(device, request.localOk);
   noteCachedWrite(request);
   if (request.repeats) return;
