@@ -80,7 +80,6 @@ export class BackingDevice implements MetaDataTarget {
   references = 0;
   /** Set by a forced detach: I/O in flight counts as failed. */
   aborted = false;
-  private hasFailed = false;
   /** Failed or Detaching was committed. */
   leaving = false;
   closed = false;
@@ -268,11 +267,8 @@ export class BackingDevice implements MetaDataTarget {
   abort(): void {
     this.aborted = true;
   }
-  noteFailed(): void {
-    this.hasFailed = true;
-  }
   get hasLostCache(): boolean {
-    return this.hasFailed && this.dataDisk.watch.mayHaveDroppedCache;
+    return this.dataDisk.watch.cache === 'lost';
   }
   /** One waiter: called when nothing on the disk is in flight any more (detach). */
   whenIdle(waiter: () => void): void {

@@ -57,13 +57,12 @@ export class DiskWatch {
   gaveUp = false;
   /** The error of the request that failed last. */
   lastError: ErrnoCode = 0;
-  /** A write or a flush has failed, so the disk may have dropped cached data that no later flush restores. */
-  mayHaveDroppedCache = false;
+  /** In doubt once a write or a flush has failed: the disk may have dropped data that no later flush restores. Lost if we detach for it. */
+  cache: 'intact' | 'in-doubt' | 'lost' = 'intact';
   private readonly disks = new Set<Disk>();
   private requests = new AgeList<Watched>();
   private timer: TimerHandle | undefined;
   private answeredAt = -Infinity;
-  private isCacheLost = false;
   /** Failed reads whose cause is being sought, and the results that wait for that. */
   private examinations = 0;
   private held: { readonly request: Watched; readonly error: ErrnoCode }[] = [];
@@ -117,11 +116,17 @@ export class DiskWatch {
     request.cachedOn?.noteCachedWrite();
     if (error !== 0) {
       this.lastError = error;
-      if (request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA)
-        this.mayHaveDroppedCache = true;
+      if (request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA) this.doubtCache();
     }
     this.requests.unlink(request);
     request.waiter.onDiskDone(error);
+  }
+
+  doubtCache(): void {
+    if (this.cache === 'intact') this.cache = 'in-doubt';
+  }
+  noteFailed(): void {
+    if (this.cache === 'in-doubt') this.cache = 'lost';
   }
 
   /** Until as many calls of `releaseResults`, no flush succeeds and no read returns data: the disk may have lost its cache. */
@@ -129,14 +134,13 @@ export class DiskWatch {
     this.examinations++;
   }
   releaseResults(isCacheLost: boolean): void {
-    if (isCacheLost && !this.isCacheLost && !this.gaveUp) {
-      this.isCacheLost = true;
-      this.mayHaveDroppedCache = true;
+    if (isCacheLost && this.cache !== 'lost' && !this.gaveUp) {
+      this.cache = 'lost';
       this.lastError = Errno.EIO;
       this.owner.onCacheLost();
     }
     if (--this.examinations > 0) return;
-    const failure = this.isCacheLost ? Errno.EIO : 0;
+    const failure = this.cache === 'lost' ? Errno.EIO : 0;
     for (const { request, error } of this.held.splice(0)) this.ended(request, error || failure);
   }
 
@@ -243,8 +247,8 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
     const mark = ++this.flushMark;
     const watched = this.watch.begin({
       onDiskDone: (error) => {
-        this.watch.mayHaveDroppedCache ||= error !== 0;
-        if (!this.watch.mayHaveDroppedCache) this.flushedMark = Math.max(this.flushedMark, mark);
+        if (error !== 0) this.watch.doubtCache();
+        if (this.watch.cache === 'intact') this.flushedMark = Math.max(this.flushedMark, mark);
         waiter.onDiskDone(error);
       },
     });

@@ -20,7 +20,7 @@ export function handleDiskError(device: Device, place: string, kind: 'data' | 'm
   // The disk may have dropped its cache, so after a crash of the daemon the activity log counts, as after a power cut.
   device.backing?.bitmap.setComplete(false);
   const isKept = device.diskOptions?.onIoError === 'pass_on' && kind === 'data';
-  if (!isKept) device.backing?.noteFailed();
+  if (!isKept || device.now.disk <= DiskState.Failed) device.backing?.dataDisk.watch.noteFailed();
   if (device.now.disk <= DiskState.Failed) return;
   noteDiskRefusal(device, causeOf(device, place));
   if (isKept) {

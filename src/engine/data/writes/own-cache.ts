@@ -100,7 +100,7 @@ export function followOwnCache(node: DeviceChange): void {
   const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
-  if (isGone && device.backing?.aborted === false && !io.diskWatch?.mayHaveDroppedCache)
+  if (isGone && device.backing?.aborted === false && io.diskWatch?.cache === 'intact')
     io.cachedOn = undefined;
   if (
     (isAttached || isGone) &&
