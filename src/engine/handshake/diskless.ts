@@ -2,6 +2,7 @@
 import { DiskState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isDetached, isSetTo } from '../facts/data-trust';
+import { hasOwnData } from '../facts/node-data';
 import { otherDiskfulPeers } from '../facts/peer-devices';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { equivalentUuids, skippedUuids } from '../facts/unused-uuid';
@@ -27,13 +28,7 @@ export function disklessHandshake(
   logLine(peerDevice, 'info', `my exposed UUID: ${hex16(exposed)}`);
   logLine(peerDevice, 'info', `peer's current UUID: ${hex16(peer)}`);
   if (uuids === undefined) return peerDisk;
-  if (peerDisk > DiskState.Inconsistent && lacksOurs(peerDevice, peer)) {
-    // Stricter than the kernel module: those writes are at best on the disk that this Primary has lost.
-    logLine(peerDevice, 'error', 'Peer was restarted and may lack writes that it acknowledged.');
-    noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
-    // The retries end when we attach that disk or are demoted.
-    return 'retry';
-  }
+  if (refuseLostWrites(peerDevice, peerDisk)) return 'retry';
   if (peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
     if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
     else if (device.hasData) return DiskState.Outdated;
@@ -115,11 +110,18 @@ function tellLeftBehind(newer: PeerDevice, former: bigint, uuid: bigint): void {
     if (sameUuid(other.peerUuid, former)) sendCurrentUuid(other, uuid, nodeBit(other.peerNodeId));
 }
 
-/** The peer has our exposed UUID, but may lack writes that it acknowledged under it. */
-function lacksOurs(peerDevice: PeerDevice, peer: bigint): boolean {
-  const { device, resource } = peerDevice;
-  const lostDisk = resource.isPrimary && !device.options.intentionalDiskless;
-  return lostDisk && isSetTo(device.exposedUuid, peer) && mayLackAcknowledged(peerDevice);
+/**
+ * A Primary that has lost its own data refuses a peer that has its exposed UUID, but may lack writes that it acknowledged. That is stricter
+ * than the kernel module, and ends with a new UUID, an UpToDate disk of our own, or a demotion.
+ */
+export function refuseLostWrites(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
+  const { device, resource, peerUuid } = peerDevice;
+  if (!resource.isPrimary || device.options.intentionalDiskless || hasOwnData(device)) return false;
+  const seemsCurrent = peerDisk > DiskState.Inconsistent && isSetTo(device.exposedUuid, peerUuid);
+  if (!seemsCurrent || !mayLackAcknowledged(peerDevice)) return false;
+  logLine(peerDevice, 'error', 'Peer was restarted and may lack writes that it acknowledged.');
+  noteVolumeRefusal(peerDevice, 'peer-lacks-writes');
+  return true;
 }
 
 /** Another node that we have met has this UUID as a bitmap UUID. */

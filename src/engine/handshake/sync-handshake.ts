@@ -18,6 +18,7 @@ import { afterUnheardEnd, avoidFullSync } from './avoid-full-sync';
 import { prepareBitmap } from './bitmap-effects';
 import { sharesPrimary, sideByQuorum } from './by-quorum';
 import { type ComparedNode, compareUuids } from './compare-uuids';
+import { refuseLostWrites } from './diskless';
 import { announcementOutdated, logComparison, makeView, type View } from './handshake-view';
 import { overrideByDisks } from './override-by-disks';
 import {
@@ -47,6 +48,8 @@ export function syncHandshake(
   const view = makeView(peerDevice, peerDisk, peerRole, attach);
   if (view === undefined) return ReplicationState.Established;
   if (!attach && announcementOutdated(view)) return 'retry';
+  // Without any data, that peer is our only source: the next flush fails instead (data/writes/own-cache.ts).
+  if (!attach && peerDevice.device.hasData && refuseLostWrites(peerDevice, peerDisk)) return 'retry';
   logComparison(view);
   noteHandshakeUuid(peerDevice);
   const compared = compare(view);
