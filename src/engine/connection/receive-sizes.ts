@@ -5,6 +5,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { isKnownDisk } from '../facts/data-trust';
+import { isSync } from '../facts/derived';
 import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
@@ -66,9 +67,10 @@ export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint)
   return isPostponed ? checkClaim(peerDevice, 0, currentUuid) : 'ok';
 }
 
-/** A blank disk's size was agreed with no node, so it does not make the device grow. */
+/** A blank disk's size was agreed with no node, so it does not make the device grow. Once its resync has begun, it has taken ours. */
 function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
-  if (!sameUuid(currentUuid, UUID_JUST_CREATED)) return adoptWithDisk(peerDevice, told);
+  if (!sameUuid(currentUuid, UUID_JUST_CREATED) || isSync(peerDevice.now.repl))
+    return adoptWithDisk(peerDevice, told);
   peerDevice.sizes.cSize = determineSize(peerDevice.device);
   const result = adoptWithDisk(peerDevice, told);
   if (result === 'ok') holdToOurSize(peerDevice);

@@ -12,6 +12,14 @@ test.each([
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
     'three-disks',
+    'luck 31818; load writers=2 burst=0 later=6 think=1 reads=0.4; lag a c 1.9 control,; jitter a c 5.1,; lag c a 8.1,; lag c b 3,; remove b, until change 1; wait, 0.39 ms; resize-clean a, until change 4; wait, 0.78 ms; write,; refuse-writes a, until disk-operation 25; add b, until disk-operation 3; mend a',
+  ],
+  [
+    'three-disks',
+    'load seed=868 writers=4 burst=0 later=6 think=1 eager=1 reads=0.4 sectors=12; lag a b 2.8 control,; lag c a 5.7,; lag c b 1 data,; power-off a, until disk-operation 2; refuse-writes b, until change 6; up a, until change 8; mend b,; wait, until change 14; wait, 150 ms; power-off a, until disk-operation 4; up a, until change 1; pull b, until change 12; mend b,; slow-disk b 46,',
+  ],
+  [
+    'three-disks',
     'manager b; load flushes=0.03; slow-disk c 8.6,; verify a b; wait, 1.6 ms; power-off a, until change 1; refuse-writes b; refuse-writes c; up a, until disk-operation 3; mend b',
   ],
   [
