@@ -96,15 +96,20 @@ function mayWorkOnOurData(
   return !wantsBitmap(peerDevice) || (now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0);
 }
 
-/** A neighbour may be resyncing this absent peer without knowing of our promotion, and give it our current UUID without our next write. */
+/**
+ * A neighbour may be resyncing this absent peer without knowing of our promotion, and give it our current UUID without our next write. One
+ * that returns with our UUID may have done so already, and missed the end of that resync.
+ */
 function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean {
   if (change.new.role !== Role.Primary || now.repl !== ReplicationState.Off || !wantsBitmap(peerDevice))
     return false;
-  const joins = change.links.some(
-    (link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown,
-  );
+  const { device } = peerDevice;
+  const joining = change.links
+    .filter((link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown)
+    .flatMap(({ connection }) => device.peerDeviceOf(connection.peerNodeId) ?? []);
+  if (joining.some((other) => wantsBitmap(other) && reportsUuid(other, device.exposedUuid))) return true;
   return (
-    (joins || change.old.role !== Role.Primary) &&
+    (joining.length > 0 || change.old.role !== Role.Primary) &&
     hasNode(change.resource.members | change.resource.reachedByOthers, peerDevice.peerNodeId)
   );
 }

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client-linstor',
+    'slow-disk b 1.4,; reset c b, until change 4; write,; reset c a, until disk-operation 3; half-reset a c, until disk-operation 18; power-off b',
+  ],
+  [
     'three-disks',
     'luck 31818; load writers=2 burst=0 later=6 think=1 reads=0.4; lag a c 1.9 control,; jitter a c 5.1,; lag c a 8.1,; lag c b 3,; remove b, until change 1; wait, 0.39 ms; resize-clean a, until change 4; wait, 0.78 ms; write,; refuse-writes a, until disk-operation 25; add b, until disk-operation 3; mend a',
   ],
