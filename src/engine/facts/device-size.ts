@@ -4,6 +4,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, type NodeMask } from '../node-mask';
+import { currentUuidOf, isRealUuid } from './data-trust';
 
 /** The smallest of the known sizes; 0 if none is known. */
 export const smallest = (sizes: readonly number[]): number => {
@@ -37,6 +38,13 @@ export function misses(device: Device, { superblock }: BackingDevice, reached: N
   });
 }
 
+/** A new node is being synced. Its meta-data lack the disks that it has not met, which may be why its peers have not grown. */
+const hasYetToMeetDisks = (device: Device): boolean =>
+  device.now.disk === DiskState.Inconsistent &&
+  isRealUuid(currentUuidOf(device)) &&
+  device.peerDevices.some(tellsDiskSize) &&
+  !device.peerDevices.every(isAccountedFor);
+
 /**
  * The possible size of the device, from our disk, the disks of connected peers, the last agreed size and the configured size.
  * `agreedElsewhere` is the size in use on a peer with a disk, which may have agreed on it with absent nodes. Connected nodes are assumed to
@@ -59,7 +67,7 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
   const there = device.peerDevices.filter(tellsDiskSize);
   const room = there.map(({ sizes }) => (sizes.maxSize > 0 ? Math.max(sizes.maxSize, agreedElsewhere) : 0));
   const possible = smallest([backing.maxSectors, ...room]);
-  const free = assumePeerHasSpace || !misses(device, backing, NO_NODES);
+  const free = assumePeerHasSpace || !(misses(device, backing, NO_NODES) || hasYetToMeetDisks(device));
   const size = free ? possible : smallest([effectiveSize, possible]);
   return user > 0 ? Math.min(user, size) : size;
 }
