@@ -107,7 +107,10 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
   const joining = change.links
     .filter((link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown)
     .flatMap(({ connection }) => device.peerDeviceOf(connection.peerNodeId) ?? []);
-  if (joining.some((other) => wantsBitmap(other) && reportsUuid(other, device.exposedUuid))) return true;
+  const mayBeSource = (other: PeerDevice): boolean =>
+    wantsBitmap(other) && reportsUuid(other, device.exposedUuid);
+  const seemsOlder = !hasOwnData(device) || peerDevice.slot?.bitmapUuid !== 0n;
+  if (seemsOlder && joining.some(mayBeSource)) return true;
   return (
     (joining.length > 0 || change.old.role !== Role.Primary) &&
     hasNode(change.resource.members | change.resource.reachedByOthers, peerDevice.peerNodeId)

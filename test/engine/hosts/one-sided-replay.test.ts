@@ -72,6 +72,10 @@ const quorumMark: Allowed = {
   why: 'that quorum was lost is remembered while a peer lacks writes of ours, not only until it is back',
   packet: /^([KU] 1) P_UUIDS110 v0 current=0x216839c6f7eaac07 dirtyBits=16 flags=0x[15]20 /,
 };
+const uuidAfterReturn: Allowed = {
+  why: 'a Primary creates a new UUID when a peer returns that may have given the present one to an absent disk',
+  packet: /^K 1 P_UUIDS110 v0 current=0x216839c6f7eaac07 dirtyBits=0 flags=0x120 /,
+};
 const sizeWithoutDisk: Allowed = {
   why: 'without a disk there is no size of a disk to tell',
   packet: /^[KU] 1 P_SIZES v0 diskSize=(0|32688) userSize=0 currentSize=32688$/,
@@ -173,7 +177,7 @@ const runs: readonly Run[] = [
     least: 105,
     of: 111,
     inOrder: 95,
-    allowed: [toldLater, reconcileAtReconnect, brokenConnects, quorumMark, markedJoin],
+    allowed: [toldLater, reconcileAtReconnect, brokenConnects, quorumMark, markedJoin, uuidAfterReturn],
   },
   {
     run: '08-three-nodes-primary-lost',
