@@ -25,6 +25,7 @@ import { keepVotes } from '../twopc/keep-votes';
 import { askForNewUuid } from '../uuid/create-needed-uuid';
 import { noteMayLackWrites } from '../uuid/last-writes';
 import { isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
+import { type SameData } from './same-data';
 
 /** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
 function recallOutdatedPeers({ connections }: Resource, record: ResourceRecord): void {
@@ -76,9 +77,11 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
 }
 
 /** The crashed daemon's unflushed writes cannot be resent, so an absent disk must not return as current. Our own disk would resync it. */
-export function recallUnflushedWrites({ devices }: Resource): void {
+export function recallUnflushedWrites({ devices }: Resource, data: SameData): void {
   for (const device of devices) {
-    const areAllHere = device.peerDevices.filter(wantsBitmap).every(servesData);
+    if (data.hasUnverifiedData(device)) noteDroppedWrite(device);
+    const isOwnHere = hasOwnData(device) || device.options.intentionalDiskless;
+    const areAllHere = isOwnHere && device.peerDevices.filter(wantsBitmap).every(servesData);
     if (areAllHere || !needsNewCurrentUuid(device)) continue;
     noteInheritedWrites(device);
     if (!hasOwnData(device)) askForNewUuid(device);

@@ -128,3 +128,21 @@ export const withoutUsers = <Record extends ResourceRecord>(record: Record): Rec
     devices: record.snapshot.devices.map((device) => ({ ...device, info: { ...device.info, open: false } })),
   },
 });
+
+/** The record changed so that the disks of these minors are attached again, but not trusted: they may have lost their caches. */
+export const withFailedDisks = (record: ResourceRecord, minors: ReadonlySet<number>): ResourceRecord => ({
+  ...record,
+  ...(record.volumes && {
+    volumes: record.volumes.map(({ hasAllWrites, ...volume }) =>
+      hasAllWrites && !minors.has(volume.minor) ? { ...volume, hasAllWrites } : volume,
+    ),
+  }),
+  snapshot: {
+    ...record.snapshot,
+    devices: record.snapshot.devices.map((device) =>
+      minors.has(device.minor)
+        ? { ...device, info: { ...device.info, disk: DiskState.Inconsistent } }
+        : device,
+    ),
+  },
+});

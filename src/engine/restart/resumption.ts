@@ -20,7 +20,7 @@ import {
   recallVotes,
   regainTiebreaker,
 } from './recall-state';
-import { isInUse, isOpen, type ResourceRecord, votesOf } from './resource-record';
+import { isInUse, isOpen, type ResourceRecord, votesOf, withFailedDisks } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
 
@@ -79,7 +79,8 @@ export class Resumption {
     const { attachedAnew, mayHaveAgreedToPromotion: missedPromotion } = this.data;
     const resource = this.stage.kind === 'setting-up' ? undefined : this.resource;
     const voting = resource && { votes: votesOf(resource), leftDisks: nodesIn(resource.leftDisks) };
-    return { ...this.record, ...voting, attachedAnew: [...attachedAnew], missedPromotion };
+    const record = this.after === 'crash' ? withFailedDisks(this.record, this.data.failed) : this.record;
+    return { ...record, ...voting, attachedAnew: [...attachedAnew], missedPromotion };
   }
   private get wasPrimary(): boolean {
     return this.record.snapshot.info.role === Role.Primary;
@@ -238,7 +239,7 @@ export class Resumption {
     this.stage = { ...stage, kind: 'promoting' };
     runSteps(host, [requestStep(host, { command: 'primary', resource: name, force: false })], ([refusal]) => {
       if (refusal === undefined) this.hasPromoted = true;
-      if (refusal === undefined && this.after === 'crash') recallUnflushedWrites(resource);
+      if (refusal === undefined && this.after === 'crash') recallUnflushedWrites(resource, this.data);
       this.stage = stage;
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });

@@ -64,6 +64,8 @@ export class SameData {
   private readonly attached = new Map<number, AttachedDisk>();
   /** The peers' disks that were attached anew, by `diskKey`. A restarted peer says so only in its first handshake. */
   readonly attachedAnew: Set<string>;
+  /** The minors whose own disk has failed since the restart. */
+  readonly failed = new Set<number>();
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
@@ -100,8 +102,14 @@ export class SameData {
     return this.areDisksAttached && (now.role === Role.Primary || devices.every(isServed));
   }
 
+  /** The disks that were verified have left during the promotion, and one that was attached anew has taken their place. */
+  hasUnverifiedData(device: Device): boolean {
+    return !this.isOnOwnDisk(device) && device.hasData && this.mayLackUnflushed(device);
+  }
+
   /** Continues without a failed disk of `onOwnDisk` if a peer has every completed write. That peer must then have the exposed UUID. */
   doWithout(device: Device): boolean {
+    this.failed.add(device.minor);
     const isSynchronous = device.resource.connections.every(({ options }) => options.protocol === 'C');
     if (!hadUpToDatePeer(this.before, device.vnr) || !isSynchronous) return false;
     this.onOwnDisk = this.onOwnDisk.filter(({ minor }) => minor !== device.minor);

@@ -11,6 +11,22 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'tiebreaker',
+    'load later=6 flushes=0.03; wait; crash a, until disk-operation 1; refuse-writes a, until change 6; crash a,; mend a',
+  ],
+  [
+    'tiebreaker',
+    'load later=6 flushes=0.03; wait; crash a, until disk-operation 1; refuse-writes a, until change 9; mend a,; refuse-writes b',
+  ],
+  [
+    'tiebreaker',
+    'manager b; luck 63589; load later=6 flushes=0.03; wait; down c; crash b,; crash a, until disk-operation 1; refuse-writes b,; refuse-writes c, until disk-operation 2; wait, until change 8; mend b,; refuse-writes a',
+  ],
+  [
+    'five-disks',
+    'reset a d, until disk-operation 3; replace a, until change 9; wait, until change 11; power-off a, until change 13; resize-clean b, until change 1; up a',
+  ],
+  [
     'two-disks-client-linstor',
     'slow-disk b 1.4,; reset c b, until change 4; write,; reset c a, until disk-operation 3; half-reset a c, until disk-operation 18; power-off b',
   ],

@@ -75,7 +75,10 @@ function losesInherited(node: DeviceChange): boolean {
   const { device, peers } = node;
   const isInherited = (uuid: bigint): boolean => isSetTo(device.io.inheritedUuid, uuid);
   if (ceases((side) => hasAccessibleData(node, side))) return equivalentUuids(device).some(isInherited);
-  if (node.new.disk === DiskState.UpToDate || !isInherited(device.exposedUuid)) return false;
+  if (!isInherited(device.exposedUuid)) return false;
+  // That disk may be our own, if it failed during the restart.
+  if (node.new.disk === DiskState.UpToDate)
+    return node.old.disk <= DiskState.Negotiating && device.known.lostDiskUuid === 0n;
   return peers.some((peer) => becomesUpToDate(peer) && peerMayLackWrites(peer.peerDevice));
 }
 
