@@ -45,10 +45,11 @@ const LOOK = 1000;
 /** *In commit.* The other peers are told only after the connection's cleanup, since the Primary's last writes may not be on disk yet. */
 export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void {
   const peers = lost.resource.devices.flatMap(({ peerDevices }) => peerDevices);
+  const inSync = mayHaveBeenSkipped(lost) ? [] : peers.filter((peer) => outOfSyncBits(peer) === 0);
   lost.lostPrimary = {
     stage: 'untold',
     lostBeforeBy,
-    inSync: mayHaveBeenSkipped(lost) ? [] : peers.filter((peer) => outOfSyncBits(peer) === 0),
+    inSync: new Map(inSync.map((peer) => [peer, peer.device.size])),
   };
 }
 
@@ -59,8 +60,7 @@ const mayHaveBeenSkipped = ({ io }: Connection): boolean =>
 /** *In commit.* Once either disk is lost, equal dagtags no longer show that this peer has the lost Primary's writes. */
 export function noteFailedDisk(node: DeviceChange, { peerDevice, new: now }: PeerDeviceChange): void {
   if (bothHaveDisks(node.new.disk, now.pdsk)) return;
-  for (const { lostPrimary } of peerDevice.resource.connections)
-    if (lostPrimary) lostPrimary.inSync = lostPrimary.inSync.filter((peer) => peer !== peerDevice);
+  for (const { lostPrimary } of peerDevice.resource.connections) lostPrimary?.inSync.delete(peerDevice);
 }
 
 /** *In commit.* True if that ends a reconciliation. */
@@ -230,8 +230,8 @@ function withoutResync(connection: Connection, lost: Connection, peerDevices: re
   logLine(connection, 'info', `No reconciliation resync even though '${lost.name}' disappeared. (o=0)`);
   for (const peerDevice of peerDevices) {
     const { device, bitmapSlot } = peerDevice;
-    // Bits that are older than the Primary's last writes are yet to be resynced.
-    if (bitmapSlot < 0 || lost.lostPrimary?.inSync.includes(peerDevice) !== true) continue;
+    // Bits that are older than the Primary's last writes, or stand for new storage, are yet to be resynced.
+    if (bitmapSlot < 0 || lost.lostPrimary?.inSync.get(peerDevice) !== device.size) continue;
     clearSlot(device, bitmapSlot);
     writeBitmap(device);
   }

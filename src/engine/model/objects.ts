@@ -201,8 +201,8 @@ export interface LostPrimary {
   stage: 'untold' | 'told';
   /** Nodes that lost the Primary before we did, and have already sent their positions. */
   readonly lostBeforeBy: NodeMask;
-  /** Peers that had no bits set at the loss, as long as neither disk has failed: a refused write also counts in the position. */
-  inSync: readonly PeerDevice[];
+  /** Peers that had no bits set at the loss, as long as neither disk has failed: a refused write also counts in the position, with the device's size then. */
+  readonly inSync: Map<PeerDevice, number>;
 }
 
 export class Connection {

@@ -10,6 +10,7 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  ['four-disks-client-linstor', 'lag a b 44,; resize d, until change 1; crash e'],
   [
     'tiebreaker',
     'load later=6 flushes=0.03; wait; crash a, until disk-operation 1; refuse-writes a, until change 6; crash a,; mend a',
