@@ -201,7 +201,7 @@ export interface LostPrimary {
   stage: 'untold' | 'told';
   /** Nodes that lost the Primary before we did, and have already sent their positions. */
   readonly lostBeforeBy: NodeMask;
-  /** Peers that had no bits set at the loss, as long as neither disk has failed: a refused write also counts in the position, with the device's size then. */
+  /** Peers that had no bits set at the loss, with the device's size then. Not once a disk has failed: refused writes count in the position. */
   readonly inSync: Map<PeerDevice, number>;
 }
 

@@ -10,6 +10,10 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  [
+    'three-disks',
+    'manager b; load; slow-disk c 0.21,; wait; pull b,; pull c, until disk-operation 7; mend b,; refuse-writes a',
+  ],
   ['four-disks-client-linstor', 'lag a b 44,; resize d, until change 1; crash e'],
   [
     'tiebreaker',

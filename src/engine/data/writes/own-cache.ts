@@ -31,6 +31,10 @@ export function mayHaveLostCache(device: Device): boolean {
   return !cachedOn.isFlushedSince(cachedMark);
 }
 
+/** The disk that leaves has the cached writes. That of an aborted attach says nothing of the one that failed before. */
+const hasKeptCache = ({ backing, io }: Device): boolean =>
+  backing?.aborted === false && backing.dataDisk === io.cachedOn && io.cachedOn.watch.cache === 'intact';
+
 /** A peer was lost, or its disk failed, with completed writes in its cache, and its data may have been treated as equal to ours since. */
 const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): boolean =>
   peerDevices.some(({ known, refusedWrite }) => {
@@ -103,8 +107,7 @@ export function followOwnCache(node: DeviceChange): void {
   const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
-  if (isGone && device.backing?.aborted === false && io.diskWatch?.cache === 'intact')
-    io.cachedOn = undefined;
+  if (isGone && hasKeptCache(device)) io.cachedOn = undefined;
   if (
     (isAttached || isGone) &&
     io.flushFails !== 'once' &&
