@@ -24,7 +24,7 @@ import { afterDeferred, changeState, refreshDerivedState } from '../state/transa
 import { keepVotes } from '../twopc/keep-votes';
 import { askForNewUuid } from '../uuid/create-needed-uuid';
 import { noteMayLackWrites } from '../uuid/last-writes';
-import { isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
+import { hadDoubtfulDisk, isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
 import { type SameData } from './same-data';
 
 /** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
@@ -57,6 +57,7 @@ function recallUuidOf(device: Device, record: ResourceRecord): void {
  * tiebreaker it knows which data had its vote.
  */
 export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): void {
+  if (hadDoubtfulDisk(record)) return;
   const primaries = resource.connections.filter(({ peerNodeId }) => record.primaries?.includes(peerNodeId));
   for (const connection of primaries) noteFormerConnection(connection, Role.Primary);
   if (primaries.every(({ options }) => options.protocol === 'C'))

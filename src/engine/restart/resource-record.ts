@@ -67,7 +67,7 @@ function volumeRecord(device: Device): VolumeRecord {
     exposedUuid: toHex64(exposedUuid),
     ...(backing && { storedUuid: toHex64(backing.superblockWriter.durable.currentUuid) }),
     disks: backing === undefined ? [] : diskRecords(backing),
-    ...(backing && !device.mayLackWrites && { hasAllWrites: true }),
+    ...(device.now.disk >= DiskState.Inconsistent && !device.mayLackWrites && { hasAllWrites: true }),
     ...((io.flushFails !== undefined || resendsOnlyCopy(device)) && { flushFails: true }),
     ...(isOwed && { flushErrorOwed: true }),
   };
@@ -90,6 +90,13 @@ export const recordOf = (resource: Resource): ResourceRecord => ({
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>
   volumes?.find((volume) => volume.minor === minor);
+
+/** A disk had failed, or was being attached again, so it may have lost its cache. */
+export const hadDoubtfulDisk = (record: ResourceRecord): boolean =>
+  record.snapshot.devices.some(
+    ({ minor, info: { disk } }) =>
+      disk > DiskState.Diskless && disk <= DiskState.Inconsistent && !volumeOf(record, minor)?.hasAllWrites,
+  );
 
 export const peerDiskOf = (
   { snapshot }: ResourceRecord,

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks-client',
+    'load seed=741 writers=8 later=6 flushes=0.03 reads=0.4 blocks=4 sectors=40; lag b a 0.34,; lag c d 0.16 control,; lag d b 0.12,; wait, 4.4 ms; reload b, until change 6; crash d,; pull c, until disk-operation 3; mend c,; reload c',
+  ],
+  [
     'three-disks',
     'manager b; load; slow-disk c 0.21,; wait; pull b,; pull c, until disk-operation 7; mend b,; refuse-writes a',
   ],
