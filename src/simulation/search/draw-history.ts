@@ -20,9 +20,9 @@ const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compar
   .concat('disk(', 'pdsk(', 'conn(', 'repl(', 'quorum(', 'role(')
   .concat('-> UpToDate', '-> Outdated', '-> Inconsistent', '-> Failed', '-> Connected');
 
-/** `plain`: no random delays. `short-faults`: only faults that drop a cache, and steps a few disk operations or state changes apart. */
+/** `plain`: no random delays. `short-faults`: only faults that are over at once, and steps a few disk operations or state changes apart. */
 type Style = 'usual' | 'plain' | 'short-faults';
-const SHORT_FAULTS = ['pull', 'refuse-writes', 'refuse-writes', 'power-off'];
+const SHORT_FAULTS = ['pull', 'refuse-writes', 'power-off', 'crash', 'kill', 'reset', 'half-reset'];
 
 class Drawing {
   /** Most milliseconds of a slow link and of a slow disk, and how many of them are slow. */
@@ -67,7 +67,12 @@ class Drawing {
       until('change', 1),
       until('change', 14),
     ];
-    [this.faults, this.hurry, this.calm, this.diligence] = [SHORT_FAULTS, 1, 0, 0.6];
+    [this.faults, this.hurry, this.calm, this.diligence] = [
+      [...some(SHORT_FAULTS), 'refuse-writes'],
+      1,
+      0,
+      0.6,
+    ];
   }
 
   begin(): void {
@@ -271,7 +276,7 @@ export function drawHistory(
 ): { readonly lines: readonly string[]; readonly findings: readonly Finding[]; readonly drawn: Limits } {
   const random = RandomStream.fromSeed(seed);
   const isPlain = pattern !== undefined && random.chance(0.75);
-  const lines = drawSettings(random, layout, isPlain);
+  const lines = drawSettings(random, layout, isPlain, limits.hasShortFaults);
   const { managed } = parseHistory([...layout, ...lines].join(';'));
   if (managed === undefined) throw new Error('the search needs a layout with a manager');
   const upTo = (most: number): number => (pattern || random.chance(0.7) ? most : random.between(0, most));

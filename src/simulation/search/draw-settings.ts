@@ -21,12 +21,20 @@ const drawLoad = (random: RandomStream): Load => ({
 });
 
 /** A plain world has one volume, no random delays, and an application that commits one write at a time. */
-export function drawSettings(random: RandomStream, layout: readonly string[], isPlain: boolean): string[] {
+export function drawSettings(
+  random: RandomStream,
+  layout: readonly string[],
+  isPlain: boolean,
+  fillsCaches = false,
+): string[] {
   // The node with the lower id begins a connect, so it matters which of the disks is Primary.
   const primary = layout.includes('manager a') ? random.pick(['a', 'b']) : 'a';
   const manager = primary === 'a' ? [] : [`manager ${primary}`];
   if (isPlain) return manager;
-  const load = Object.entries(drawLoad(random)).map(([name, value]) => `${name}=${value}`);
+  const rareFlushes = fillsCaches && random.chance(0.6) && { flushes: 0.03, fua: 0 };
+  const load = Object.entries({ ...drawLoad(random), ...rareFlushes }).map(
+    ([name, value]) => `${name}=${value}`,
+  );
   return [
     ...manager,
     ...(random.chance(0.5) ? [`luck ${random.between(1, 99_999)}`] : []),

@@ -14,7 +14,7 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --faults N      at most so many in a history
   --operations N  the same for operations (default of both: 2 and 1, or 6 and 5 in every third history)
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
-  --short-faults  only disks and hosts that drop their caches and are back at once
+  --short-faults  only disks, hosts, daemons and links that fail and are back at once
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
