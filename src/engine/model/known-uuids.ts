@@ -22,6 +22,8 @@ export class KnownUuids {
    * they are Primary without data of their own.
    */
   mayBeOnCurrent: NodeMask = NO_NODES;
+  /** Nodes that have refused a write and shown no sign of recovery since: further refusals need no new UUID. */
+  keepRefusing: NodeMask = NO_NODES;
   /** Nodes that get blocks of a later UUID than their bitmap's basis, but may not have taken that UUID (out-of-sync/bitmap-basis.ts). */
   servedAsTarget: NodeMask = NO_NODES;
   /**

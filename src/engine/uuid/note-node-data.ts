@@ -39,6 +39,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       device.known.mayBeOnCurrent |= bit;
     if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
       peer.peerDevice.refusedWrite = undefined;
+    if (mayRecover(peer)) device.known.keepRefusing &= ~bit;
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
   }
@@ -49,6 +50,10 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
   if (change.old.role !== Role.Primary || change.links.some((link) => link.old.peerRole === Role.Primary))
     device.known.lostDiskUuid = 0n;
 }
+
+/** The peer's disk is attached, raised or back, or a third node may be resyncing it. */
+const mayRecover = ({ old, new: now }: PeerDeviceChange): boolean =>
+  now.pdsk > old.pdsk || (now.resyncSuspPeer && !old.resyncSuspPeer);
 
 /** The peer's disk has just been compared with ours. A handshake proves nothing about a detached disk. */
 function isCompared({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
@@ -192,9 +197,10 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
 export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteRequest): void {
   const { device, now, peerNodeId } = peer;
   const isBelowUpToDate = now.pdsk >= DiskState.Inconsistent && now.pdsk < DiskState.UpToDate;
-  if (isBelowUpToDate && (peer.refusedWrite === undefined || isSyncSource(now.repl))) {
+  if (isBelowUpToDate && (!hasNode(device.known.keepRefusing, peerNodeId) || isSyncSource(now.repl))) {
     device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
     device.newUuid.need();
   }
+  device.known.keepRefusing |= nodeBit(peerNodeId);
   peer.refusedWrite = stage === 'completed' && !keeps ? 'completed' : (peer.refusedWrite ?? 'in-flight');
 }

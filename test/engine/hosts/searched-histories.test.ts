@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client',
+    'load seed=90 burst=40 later=2 eager=1 flushes=0.03 reads=0.1 blocks=4 sectors=40; lag a c 37 data,; lag b a 68 control,; lag c a 65 data,; wait, 11 ms; refuse-writes b,; refuse-writes a, until disk-operation 3; mend b,; slow-disk b 2.9,; wait, until disk-operation 1; mend a,; wait, until change 1; wait, 0.36 ms; crash b, until change 9; wait, 210 ms; refuse-writes b,; refuse-writes c, until change 1; wait, 0.016 ms; mend b,; slow-disk b 0.54,; wait, until change 10; refuse-writes a',
+  ],
+  [
     'three-disks-client',
     'load seed=741 writers=8 later=6 flushes=0.03 reads=0.4 blocks=4 sectors=40; lag b a 0.34,; lag c d 0.16 control,; lag d b 0.12,; wait, 4.4 ms; reload b, until change 6; crash d,; pull c, until disk-operation 3; mend c,; reload c',
   ],
