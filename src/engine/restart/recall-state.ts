@@ -25,7 +25,6 @@ import { keepVotes } from '../twopc/keep-votes';
 import { askForNewUuid } from '../uuid/create-needed-uuid';
 import { noteMayLackWrites } from '../uuid/last-writes';
 import { hadDoubtfulDisk, isInUse, peerDiskOf, type ResourceRecord, volumeOf } from './resource-record';
-import { type SameData } from './same-data';
 
 /** The previous daemon outdated the peers that it left. Without that knowledge, fencing would suspend I/O for them. */
 function recallOutdatedPeers({ connections }: Resource, record: ResourceRecord): void {
@@ -78,9 +77,12 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
 }
 
 /** The crashed daemon's unflushed writes cannot be resent, so an absent disk must not return as current. Our own disk would resync it. */
-export function recallUnflushedWrites({ devices }: Resource, data: SameData): void {
+export function recallUnflushedWrites(
+  { devices }: Resource,
+  isUnverified: (device: Device) => boolean,
+): void {
   for (const device of devices) {
-    if (data.hasUnverifiedData(device)) noteDroppedWrite(device);
+    if (isUnverified(device)) noteDroppedWrite(device);
     const isOwnHere = hasOwnData(device) || device.options.intentionalDiskless;
     const areAllHere = isOwnHere && device.peerDevices.filter(wantsBitmap).every(servesData);
     if (areAllHere || !needsNewCurrentUuid(device)) continue;

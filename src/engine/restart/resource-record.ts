@@ -3,11 +3,9 @@ import { type Hex64, type ResourceSnapshot, toHex64 } from '../../control/contra
 import { DiskState, Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
-import { allOfSome } from '../all-of-some';
 import { type BackingDevice } from '../disk/backing-device';
 import { servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
-import { wasRestarted } from '../facts/unflushed-writes';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { nodesIn, nodesOf } from '../node-mask';
 import { resourceSnapshot } from '../notify/snapshot';
@@ -53,11 +51,9 @@ function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): 
     return [{ path: dataDisk.path, size: layout.superblockByte + SUPERBLOCK_BYTES }];
   return [dataDisk, metaDisk].map(({ path, size }) => ({ path, size }));
 }
-/** Completed writes are being resent, and no disk that has stayed attached has them. They would be lost with this daemon. */
+/** Completed writes are being resent to a disk that may have lost them. The next daemon would trust that disk. */
 const resendsOnlyCopy = ({ io, now, peerDevices }: Device): boolean =>
-  io.isResending &&
-  now.disk !== DiskState.UpToDate &&
-  allOfSome(peerDevices.filter(servesData), wasRestarted);
+  io.isResending && now.disk !== DiskState.UpToDate && peerDevices.some(servesData);
 
 function volumeRecord(device: Device): VolumeRecord {
   const { minor, exposedUuid, backing, io } = device;

@@ -239,7 +239,8 @@ export class Resumption {
     this.stage = { ...stage, kind: 'promoting' };
     runSteps(host, [requestStep(host, { command: 'primary', resource: name, force: false })], ([refusal]) => {
       if (refusal === undefined) this.hasPromoted = true;
-      if (refusal === undefined && this.after === 'crash') recallUnflushedWrites(resource, this.data);
+      if (refusal === undefined && this.after === 'crash')
+        recallUnflushedWrites(resource, (device) => this.data.hasUnverifiedData(device));
       this.stage = stage;
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });

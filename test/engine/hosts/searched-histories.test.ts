@@ -12,6 +12,10 @@ test.each([
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
     'two-disks-client',
+    'luck 77200; load burst=40 sectors=12; lag a b 5.3 data,; crash b; refuse-writes a,; slow-disk b 1.8,; wait, until change 1; mend a,; wait; wait, 5.4 ms; crash a, until disk-operation 18; pull b; mend b,; wait, until change 6; crash c',
+  ],
+  [
+    'two-disks-client',
     'load seed=90 burst=40 later=2 eager=1 flushes=0.03 reads=0.1 blocks=4 sectors=40; lag a c 37 data,; lag b a 68 control,; lag c a 65 data,; wait, 11 ms; refuse-writes b,; refuse-writes a, until disk-operation 3; mend b,; slow-disk b 2.9,; wait, until disk-operation 1; mend a,; wait, until change 1; wait, 0.36 ms; crash b, until change 9; wait, 210 ms; refuse-writes b,; refuse-writes c, until change 1; wait, 0.016 ms; mend b,; slow-disk b 0.54,; wait, until change 10; refuse-writes a',
   ],
   [
