@@ -61,6 +61,8 @@ export class BackingDevice implements MetaDataTarget {
   readonly metaIndex = this.opened.metaIndex;
   /** Changes when the meta-data move (move-meta-data.ts). */
   layout = this.opened.layout;
+  /** During a move, the place that the meta-data leave. It is no room for data until it has been wiped. */
+  formerLayout: Layout | undefined;
   readonly activityLog: ActivityLog;
   readonly bitmapWriter: BitmapWriter = new BitmapWriter(this);
   readonly superblockWriter: SuperblockWriter;
@@ -135,7 +137,7 @@ export class BackingDevice implements MetaDataTarget {
 
   /** What the data disk can hold at most with this meta-data. */
   get maxSectors(): number {
-    return this.maxSectorsWith(this.layout);
+    return Math.min(this.maxSectorsWith(this.layout), this.maxSectorsWith(this.formerLayout ?? this.layout));
   }
   /** The same, with the meta-data at `layout`. */
   maxSectorsWith(layout: Layout): number {

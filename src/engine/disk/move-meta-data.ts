@@ -66,6 +66,7 @@ export class MetaDataMove {
       backing.bitmap.dirty.markEverything();
       backing.onMetaDataError('drbd_md_write');
     }
+    backing.formerLayout = undefined;
     backing.bitmapWriter.resume();
     backing.superblockWriter.resume();
     backing.activityLog.resume();
@@ -92,6 +93,7 @@ export class MetaDataMove {
   private readonly adopt: Step = (next) => {
     Object.assign(this.backing.superblock, this.offsets);
     this.backing.layout = this.to;
+    this.backing.formerLayout = this.from;
     next(0);
   };
   /** As `writeCautious`, at the new place. Until that succeeds the old superblock counts, so its bitmap must stay where it is. */

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client-io-error',
+    'luck 28386; load flushes=0.03; slow-disk a 9.9,; slow-disk b 11,; replace b, until disk-operation 4; resize a',
+  ],
+  [
     'two-disks-client',
     'luck 77200; load burst=40 sectors=12; lag a b 5.3 data,; crash b; refuse-writes a,; slow-disk b 1.8,; wait, until change 1; mend a,; wait; wait, 5.4 ms; crash a, until disk-operation 18; pull b; mend b,; wait, until change 6; crash c',
   ],
