@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks',
+    'manager b; load seed=779 writers=8 burst=40 think=1 eager=1; wait, 1.3 ms; refuse-writes b, until change 9; mend b,; wait, 13 ms; refuse-writes c,; refuse-writes a, until disk-operation 8; mend a',
+  ],
+  [
     'two-disks-client-io-error',
     'luck 28386; load flushes=0.03; slow-disk a 9.9,; slow-disk b 11,; replace b, until disk-operation 4; resize a',
   ],

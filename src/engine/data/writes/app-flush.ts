@@ -11,16 +11,21 @@ import { isBlocked, writableBacking } from '../../facts/may-write';
 import { awaitsLossOfDisk, hasLostWrites } from '../../facts/unflushed-writes';
 import { type OpenedBy, type WaitingFlush } from '../../model/io-state';
 import { type Device, type Resource, wantsBitmap } from '../../model/objects';
-import { type DiskWaiter, Errno, type ErrnoCode, type Task, flushFailed } from '../../ports';
+import { Errno, type ErrnoCode, type Task, flushFailed } from '../../ports';
 import { sendBarriersForFlush } from '../../send/transfer-log';
 import { noteCompletedWrite } from '../../uuid/note-node-data';
 import { noteUsed } from '../../uuid/unused-uuids';
-import { handleFlushError } from '../disk/disk-errors';
+import { flushData } from '../disk/disk-errors';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
 import { bitsOf, hasUnflushedUpTo } from '../peers';
 import { failsEveryFlush, mayHaveLostCache, noteFlushFailed } from './own-cache';
+
+interface LocalFlush {
+  readonly backing: BackingDevice;
+  error: ErrnoCode | undefined;
+}
 
 /** Re-evaluates the flushes that have not completed. Call it after changing anything that they wait for. */
 export function lookAtFlushes({ io }: Resource): void {
@@ -28,12 +33,11 @@ export function lookAtFlushes({ io }: Resource): void {
   for (const flush of io.flushes.slice()) flush.look();
 }
 
-export class AppFlush implements WaitingFlush, DiskWaiter, Task {
+export class AppFlush implements WaitingFlush, Task {
   /** Position in the write stream: the writes completed before this flush lie before it. It waits for resent ones like any request. */
   private readonly askedAt = this.device.io.completedUpTo;
   /** The disk that was flushed, and the result: undefined while that flush is in flight, during which the disk stays attached. */
-  private flushed: BackingDevice | undefined;
-  private localError: ErrnoCode | undefined;
+  private local: LocalFlush | undefined;
   private isCompleted = false;
   private error: ErrnoCode = 0;
 
@@ -73,6 +77,8 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
   private outcome(): ErrnoCode | undefined {
     const { device } = this;
     if (device.admission === 'fails') return Errno.EIO;
+    // Resent writes go to our disk again, after any flush so far.
+    if (device.io.isResending) this.local = undefined;
     if (isBlocked(device)) return undefined;
     if (failsEveryFlush(device) || this.opener.flushFails) return Errno.EIO;
     const localError = this.localOutcome();
@@ -84,23 +90,18 @@ export class AppFlush implements WaitingFlush, DiskWaiter, Task {
   private localOutcome(): ErrnoCode | undefined {
     const backing = writableBacking(this.device);
     if (backing === undefined) return Errno.EIO;
-    if (this.flushed !== backing) {
-      this.flushed = backing;
-      this.localError = undefined;
-      backing.hold();
-      backing.dataDisk.flush(this);
-    }
-    const error = this.localError;
+    const { error } = this.local?.backing === backing ? this.local : this.flushDisk(backing);
     // After any error but "unsupported" the disk is about to be detached, and the flush waits for that.
     return error === undefined || flushFailed(error) ? undefined : error;
   }
 
-  onDiskDone(error: ErrnoCode): void {
-    const { flushed } = this;
-    this.localError = error;
-    handleFlushError(this.device, error);
-    this.look();
-    flushed?.release();
+  private flushDisk(backing: BackingDevice): LocalFlush {
+    const local: LocalFlush = (this.local = { backing, error: undefined });
+    flushData(this.device, backing, (error) => {
+      local.error = error;
+      this.look();
+    });
+    return local;
   }
 
   private outcomeWithPeers(localError: ErrnoCode): ErrnoCode | undefined {
