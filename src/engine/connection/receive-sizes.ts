@@ -215,6 +215,9 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   if (size === 0 || size === device.size) return 'ok';
   const fromDiskless = sizes.dSize === 0;
   if (device.size > 0 && (fromDiskless || hasSmallerPeer(device, size))) return 'ok';
+  // A disk that joins may be blank. If its size is agreed, the disks that serve us grow too, and tell us.
+  if (device.size > 0 && size > device.size && device.hasData && !isKnownDisk(peerDevice.now.pdsk))
+    return 'ok';
   // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks-client-linstor',
+    'detach a; power-off b, until disk-operation 2; attach a, until disk-operation 23; power-off c, until change 1; up b, until change 11; up c, until disk-operation 8; resize b, until change 8; replace a',
+  ],
+  [
     'three-disks',
     'manager b; load seed=779 writers=8 burst=40 think=1 eager=1; wait, 1.3 ms; refuse-writes b, until change 9; mend b,; wait, 13 ms; refuse-writes c,; refuse-writes a, until disk-operation 8; mend a',
   ],

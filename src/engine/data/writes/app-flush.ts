@@ -24,6 +24,7 @@ import { failsEveryFlush, mayHaveLostCache, noteFlushFailed } from './own-cache'
 
 interface LocalFlush {
   readonly backing: BackingDevice;
+  /** Undefined while the flush is in flight, during which the disk stays attached. */
   error: ErrnoCode | undefined;
 }
 
@@ -36,7 +37,6 @@ export function lookAtFlushes({ io }: Resource): void {
 export class AppFlush implements WaitingFlush, Task {
   /** Position in the write stream: the writes completed before this flush lie before it. It waits for resent ones like any request. */
   private readonly askedAt = this.device.io.completedUpTo;
-  /** The disk that was flushed, and the result: undefined while that flush is in flight, during which the disk stays attached. */
   private local: LocalFlush | undefined;
   private isCompleted = false;
   private error: ErrnoCode = 0;
