@@ -4,7 +4,7 @@ import { ConnectionState, DiskState, ReplicationState } from '../../control/cont
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
-import { isKnownDisk } from '../facts/data-trust';
+import { isKnownDisk, isRealUuid } from '../facts/data-trust';
 import { isSync } from '../facts/derived';
 import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
@@ -35,10 +35,11 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   sizes.blockSize = diskSize > 0 && BLOCK_SIZES.includes(blockSize) ? blockSize : 0;
   peerDevice.session.haveSizes = true;
   answerAfterResize(peerDevice);
-  if (device.backing === undefined) return adoptDiskless(peerDevice);
-  warnOfDifference(peerDevice, 'lower level device sizes', device.backing.maxSectors, diskSize);
-  adoptUserSize(peerDevice);
-  if (!claimsMore(peerDevice)) return adoptWithDisk(peerDevice, told);
+  if (device.backing !== undefined) {
+    warnOfDifference(peerDevice, 'lower level device sizes', device.backing.maxSectors, diskSize);
+    adoptUserSize(peerDevice);
+  }
+  if (!claimsMore(peerDevice)) return adopt(peerDevice, told);
   return awaitsUuids(peerDevice) ? 'ok' : checkClaim(peerDevice, told, peerDevice.peerUuid);
 }
 
@@ -55,8 +56,14 @@ function answerAfterResize(peerDevice: PeerDevice): void {
 /** The size of the device if the size in use on the peer counts as agreed. That of a diskless peer never does. */
 const sizeWith = ({ device, sizes }: PeerDevice): number =>
   determineSize(device, false, sizes.dSize > 0 ? sizes.cSize : 0);
-/** The peer's device size fits our disk, but is larger than the disks of the other nodes are known to be. */
-const claimsMore = (peer: PeerDevice): boolean => sizeWith(peer) > determineSize(peer.device);
+/** The peer's device size fits our disk, but is larger than the disks of the other nodes are known to be, or than the data that we expose. */
+function claimsMore(peer: PeerDevice): boolean {
+  const { backing, size, exposedUuid } = peer.device;
+  if (backing !== undefined) return sizeWith(peer) > determineSize(peer.device);
+  return isRealUuid(exposedUuid) && size > 0 && peer.sizes.cSize > size;
+}
+const adopt = (peer: PeerDevice, told: number): HandlerResult =>
+  peer.device.backing === undefined ? adoptDiskless(peer) : adoptWithDisk(peer, told);
 /** A peer that connects or attaches sends its UUIDs after its sizes. */
 const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
   inHandshake ? !session.uuidsReceived : !isKnownDisk(now.pdsk);
@@ -70,7 +77,8 @@ export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint)
 /** A blank disk's size was agreed with no node, so it does not make the device grow. Once its resync has begun, it has taken ours. */
 function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
   if (!sameUuid(currentUuid, UUID_JUST_CREATED) || isSync(peerDevice.now.repl))
-    return adoptWithDisk(peerDevice, told);
+    return adopt(peerDevice, told);
+  if (peerDevice.device.backing === undefined) return 'ok';
   peerDevice.sizes.cSize = determineSize(peerDevice.device);
   const result = adoptWithDisk(peerDevice, told);
   if (result === 'ok') holdToOurSize(peerDevice);
@@ -215,9 +223,8 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   if (size === 0 || size === device.size) return 'ok';
   const fromDiskless = sizes.dSize === 0;
   if (device.size > 0 && (fromDiskless || hasSmallerPeer(device, size))) return 'ok';
-  // A disk that joins may be blank. If its size is agreed, the disks that serve us grow too, and tell us.
-  if (device.size > 0 && size > device.size && device.hasData && !isKnownDisk(peerDevice.now.pdsk))
-    return 'ok';
+  // The disks that serve us must have grown first, and then tell us.
+  if (claimsMore(peerDevice) && device.hasData && peerDevice.now.pdsk !== DiskState.UpToDate) return 'ok';
   // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';

@@ -38,12 +38,22 @@ export function misses(device: Device, { superblock }: BackingDevice, reached: N
   });
 }
 
-/** A new node is being synced. Its meta-data lack the disks that it has not met, which may be why its peers have not grown. */
-const hasYetToMeetDisks = (device: Device): boolean =>
-  device.now.disk === DiskState.Inconsistent &&
-  isRealUuid(currentUuidOf(device)) &&
-  device.peerDevices.some(tellsDiskSize) &&
-  !device.peerDevices.every(isAccountedFor);
+const sharesData = ({ now }: PeerDevice): boolean =>
+  now.repl > ReplicationState.Off && now.pdsk >= DiskState.Outdated;
+
+/**
+ * A new disk grows only when its peers do. While it is blank, some of them would hold it to the old size. While it is being synced, its
+ * meta-data lack the disks that it has not met.
+ */
+function followsPeers(device: Device): boolean {
+  const { now, peerDevices } = device;
+  if (!isRealUuid(currentUuidOf(device))) return peerDevices.some(sharesData);
+  return (
+    now.disk === DiskState.Inconsistent &&
+    peerDevices.some(tellsDiskSize) &&
+    !peerDevices.every(isAccountedFor)
+  );
+}
 
 /**
  * The possible size of the device, from our disk, the disks of connected peers, the last agreed size and the configured size.
@@ -55,8 +65,6 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
   if (backing === undefined) return device.size;
   const user = device.diskOptions?.size ?? 0;
   // A size from a handshake that was aborted is not stored yet.
-  const sharesData = ({ now }: PeerDevice): boolean =>
-    now.repl > ReplicationState.Off && now.pdsk >= DiskState.Outdated;
   const inUse =
     device.now.disk >= DiskState.Outdated || device.peerDevices.some(sharesData) ? device.size : 0;
   const effectiveSize = Math.max(
@@ -67,7 +75,7 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
   const there = device.peerDevices.filter(tellsDiskSize);
   const room = there.map(({ sizes }) => (sizes.maxSize > 0 ? Math.max(sizes.maxSize, agreedElsewhere) : 0));
   const possible = smallest([backing.maxSectors, ...room]);
-  const free = assumePeerHasSpace || !(misses(device, backing, NO_NODES) || hasYetToMeetDisks(device));
+  const free = assumePeerHasSpace || !(misses(device, backing, NO_NODES) || followsPeers(device));
   const size = free ? possible : smallest([effectiveSize, possible]);
   return user > 0 ? Math.min(user, size) : size;
 }

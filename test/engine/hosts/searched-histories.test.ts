@@ -12,6 +12,10 @@ test.each([
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
     'three-disks-client-linstor',
+    'slow-disk a 1.3,; lag a c 0.45 data,; lag b a 0.99 data,; lag b c 1.3 data,; lag c a 0.56,; lag c b 0.4 control,; lag d c 1.6,; refuse-writes c; mend c,; slow-disk c 0.32,; wait, until change 1; replace a, until change 9; resize b, until change 7; replace a, until change 1; wait, 20 ms; refuse-writes b, until disk-operation 20; mend b',
+  ],
+  [
+    'three-disks-client-linstor',
     'detach a; power-off b, until disk-operation 2; attach a, until disk-operation 23; power-off c, until change 1; up b, until change 11; up c, until disk-operation 8; resize b, until change 8; replace a',
   ],
   [
@@ -863,4 +867,11 @@ test.each([
   const trace: string[] = [];
   expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
   expect(trace.filter((line) => line.includes('Began resync as SyncTarget'))).toHaveLength(resyncs);
+});
+
+test('a blank disk that only one of its peers lets grow costs a resync, and breaks no bitmap exchange', () => {
+  const steps =
+    'load think=100; write,; replace a, until disk-operation 18; replace a, until disk-operation 2; resize b, until disk-operation 4; power-off c, until change 13; up c, until change 5; crash a';
+  const history = parseHistory([...(layouts.get('four-disks') ?? []), steps].join('; '));
+  expect(playHistory(history)).toBe('d is synced as a whole');
 });
