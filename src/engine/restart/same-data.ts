@@ -66,6 +66,8 @@ export class SameData {
   readonly attachedAnew: Set<string>;
   /** The minors whose own disk has failed since the restart. */
   readonly failed = new Set<number>();
+  /** The minors whose own disk has been a sync target since the restart. */
+  private readonly resynced = new Set<number>();
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
@@ -133,6 +135,7 @@ export class SameData {
     for (const device of resource.devices) {
       for (const peer of device.peerDevices)
         if (isDetached(peer.now.pdsk) || wasRestarted(peer)) this.attachedAnew.add(diskKey(peer));
+      if (device.now.disk === DiskState.Inconsistent) this.resynced.add(device.minor);
       const before = this.onOwnDisk.find(({ minor }) => minor === device.minor);
       this.doubt ??= before === undefined ? this.doubtOfPeers(device) : this.doubtOfDisk(before, device);
     }
@@ -192,12 +195,15 @@ export class SameData {
   }
 
   /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */
-  private mayLackUnflushed({ peerDevices }: Device): boolean {
+  private mayLackUnflushed({ peerDevices, now, minor }: Device): boolean {
+    if (this.before.snapshot.info.role !== Role.Primary) return false;
+    // Our failed disk is back with its own data, and may have resynced the peers.
+    if (now.disk === DiskState.UpToDate && !this.resynced.has(minor)) return true;
     const isNew = (peer: PeerDevice): boolean =>
       this.attachedAnew.has(diskKey(peer)) ||
       // This peer may have been resynced from a disk that lost its cache.
       (peerDiskOf(this.before, peer) !== DiskState.UpToDate && peerMayLackWrites(peer));
-    return this.before.snapshot.info.role === Role.Primary && peerDevices.filter(servesData).every(isNew);
+    return peerDevices.filter(servesData).every(isNew);
   }
 
   /** The peers that have not finished their handshake yet, among those whose connection state was `least` or better before. */
