@@ -42,17 +42,13 @@ const sharesData = ({ now }: PeerDevice): boolean =>
   now.repl > ReplicationState.Off && now.pdsk >= DiskState.Outdated;
 
 /**
- * A new disk grows only when its peers do. While it is blank, some of them would hold it to the old size. While it is being synced, its
- * meta-data lack the disks that it has not met.
+ * Our disk grows only when a peer does. While it is blank, some peers would hold it to the old size. Later its meta-data still lack the
+ * disks that it has never met, and one of these may be why the peers have not grown.
  */
 function followsPeers(device: Device): boolean {
-  const { now, peerDevices } = device;
+  const { peerDevices } = device;
   if (!isRealUuid(currentUuidOf(device))) return peerDevices.some(sharesData);
-  return (
-    now.disk === DiskState.Inconsistent &&
-    peerDevices.some(tellsDiskSize) &&
-    !peerDevices.every(isAccountedFor)
-  );
+  return peerDevices.some(tellsDiskSize) && !peerDevices.every(isAccountedFor);
 }
 
 /**

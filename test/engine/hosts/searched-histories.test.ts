@@ -10,6 +10,7 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  ['three-disks-io-error', 'refuse-writes b; refuse-writes a; replace a; kill a; mend b,; resize-clean c'],
   [
     'tiebreaker-both',
     'luck 95044; load seed=166 writers=8 burst=16 later=2 think=100 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=4 sectors=12 scatter=0.3 scattered=1024; slow-disk a 32,; lag a b 51,; lag a c 61 data,; slow-disk b 64,; lag b a 5.6 control,; lag b c 9 data,; lag c a 26 data,; lag c b 61 control,; crash b, until change 1; wait, 240 ms; pull a, until change 1; wait, 0.44 ms; mend a,; slow-disk a 95,; wait, until change 1; pull b, until change 10; mend b,; slow-disk b 7.6,; wait, until disk-operation 17; crash b, until disk-operation 4; write,; pull a, until disk-operation 2; mend a,; wait, until change 1; wait, 8.4 ms; crash a',
