@@ -5,7 +5,6 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { isKnownDisk, isRealUuid } from '../facts/data-trust';
-import { isSync } from '../facts/derived';
 import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
@@ -74,10 +73,10 @@ export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint)
   return isPostponed ? checkClaim(peerDevice, 0, currentUuid) : 'ok';
 }
 
-/** A blank disk's size was agreed with no node, so it does not make the device grow. Once its resync has begun, it has taken ours. */
+/** A blank disk's size was agreed with no node, so it does not make the device grow. Once it has joined, it grows only with its other peers. */
 function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
-  if (!sameUuid(currentUuid, UUID_JUST_CREATED) || isSync(peerDevice.now.repl))
-    return adopt(peerDevice, told);
+  const hasJoined = !peerDevice.inHandshake && isKnownDisk(peerDevice.now.pdsk);
+  if (!sameUuid(currentUuid, UUID_JUST_CREATED) || hasJoined) return adopt(peerDevice, told);
   if (peerDevice.device.backing === undefined) return 'ok';
   peerDevice.sizes.cSize = determineSize(peerDevice.device);
   const result = adoptWithDisk(peerDevice, told);

@@ -47,7 +47,8 @@ const sharesData = ({ now }: PeerDevice): boolean =>
  */
 function followsPeers(device: Device): boolean {
   const { peerDevices } = device;
-  if (!isRealUuid(currentUuidOf(device))) return peerDevices.some(sharesData);
+  if (!isRealUuid(currentUuidOf(device)))
+    return peerDevices.some((peer) => peer.now.repl > ReplicationState.Off && isRealUuid(peer.peerUuid));
   return peerDevices.some(tellsDiskSize) && !peerDevices.every(isAccountedFor);
 }
 

@@ -10,6 +10,10 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  [
+    'three-disks',
+    'lag a b 12 data,; jitter b c 25,; lag c a 53 data,; power-off c; power-off b; up c, until change 1; up b, until disk-operation 1; wait, 31 ms; resize a, until change 11; refuse-writes b, until change 1; replace b, until disk-operation 1; resize a',
+  ],
   ['three-disks-io-error', 'refuse-writes b; refuse-writes a; replace a; kill a; mend b,; resize-clean c'],
   [
     'tiebreaker-both',
