@@ -78,6 +78,9 @@ export class WriteRequest extends WriteAtPeers implements Interval, DiskWaiter, 
   get localOk(): boolean {
     return this.onOwnDisk === 'written';
   }
+  noteOwnDisk(state: WriteRequest['onOwnDisk']): void {
+    this.onOwnDisk = state;
+  }
   enter(stage: Exclude<WriteStage, 'open'>): void {
     if (this.completed) throw new Error(`a write that is ${this.stage} cannot enter the stage '${stage}'`);
     this.stage = stage;

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks-linstor',
+    'manager b; refuse-writes b; hold b c; hold c a; heal b c,; wait, until change 1; slow-disk a 0.46,; wait, until change 1; mend b,; slow-disk b 1.1,; wait, until disk-operation 25; hold a b',
+  ],
+  [
     'three-disks',
     'lag a b 12 data,; jitter b c 25,; lag c a 53 data,; power-off c; power-off b; up c, until change 1; up b, until disk-operation 1; wait, 31 ms; resize a, until change 11; refuse-writes b, until change 1; replace b, until disk-operation 1; resize a',
   ],

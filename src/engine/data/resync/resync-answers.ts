@@ -18,6 +18,7 @@ import { type DiskWaiter } from '../../ports';
 import { setState } from '../../state/transaction';
 import { type BlockFields, sendAck, withSyncId } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
+import { noteUndoneWrites } from '../writes/logged-writes';
 import { handleDiskError } from '../disk/disk-errors';
 import { discardLocally } from '../disk/local-write';
 import { watchBadBlocks } from '../reads/read-errors';
@@ -173,6 +174,7 @@ class ResyncWrite extends ResyncInterval {
     const { data } = this;
     if (data === 'lost' && !this.backing.bad.addLost(parts)) return this.finish(false, false);
     if (parts.length > 0) setBitsForOthers(this.source, this.backing, sector, sectors);
+    for (const part of parts) noteUndoneWrites(this.source, part);
     this.backing.hold();
     const batch = new DiskBatch((error) => this.written(error));
     if (data === 'lost') this.storeLoss(batch.add());

@@ -50,7 +50,7 @@ export function submit(request: WriteRequest): void {
   }
   const { backing } = request;
   if (backing && device.now.disk >= DiskState.Inconsistent) {
-    request.onOwnDisk = 'pending';
+    request.noteOwnDisk('pending');
     request.intervalKind = IntervalKind.AppWrite;
     device.io.countWritten(request.sectors);
     backing.hold();
@@ -105,7 +105,7 @@ function hasOurBits({ now: { repl }, io, device, resource }: PeerDevice): boolea
 
 export function localDone(request: WriteRequest, error: ErrnoCode): void {
   const { backing, device } = request;
-  request.onOwnDisk = error === 0 && backing?.aborted !== true ? 'written' : 'no';
+  request.noteOwnDisk(error === 0 && backing?.aborted !== true ? 'written' : 'no');
   if (!request.localOk) {
     device.io.countLostWrite();
     backing?.setInAllSlots(request.sector, request.sectors);
