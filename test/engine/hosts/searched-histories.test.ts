@@ -10,6 +10,7 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  ['tiebreaker-both', 'write,; pull a; mend a,; refuse-writes a,; refuse-writes b'],
   [
     'three-disks-linstor',
     'manager b; refuse-writes b; hold b c; hold c a; heal b c,; wait, until change 1; slow-disk a 0.46,; wait, until change 1; mend b,; slow-disk b 1.1,; wait, until disk-operation 25; hold a b',

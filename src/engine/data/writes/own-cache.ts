@@ -118,8 +118,10 @@ export function followOwnCache(node: DeviceChange): void {
     else io.flushFails = undefined;
   }
   if (io.flushFails !== undefined && peers.some(returnsWithoutCache)) io.flushFails = 'once';
-  if (isAttached) io.cachedOn = undefined;
-  else if (
+  // Before its resync has ended, the disk may fail again, and return as UpToDate without the writes.
+  const isSettled = now.disk === DiskState.UpToDate || (isAttached && io.flushFails !== undefined);
+  if (isSettled && io.cachedOn !== device.backing?.dataDisk) io.cachedOn = undefined;
+  if (
     io.flushFails === 'unless-found' &&
     now.disk === DiskState.Diskless &&
     peers.some((peer) => becomesUpToDate(peer) && hasKeptAllWrites(peer.peerDevice))
