@@ -6,6 +6,7 @@ import { type WriteRequest } from '../model/write-request';
 import { bitOf } from '../node-mask';
 import { isSetTo } from './data-trust';
 import { isConnected } from './derived';
+import { peerMayLackWrites } from './equal-uuids';
 
 export function hasUnflushed({ connection, device }: PeerDevice, isResent = true): boolean {
   const bit = bitOf(connection.peerNodeId);
@@ -56,9 +57,10 @@ export const hasWritesInLog = (resource: Resource): boolean => resource.io.logHe
 export const wasRestarted = ({ uuids }: PeerDevice): boolean =>
   uuids !== undefined && (uuids.flags & UUID_FLAG.RECONNECT) === 0n;
 
-/** The connecting peer was restarted before it had flushed all writes that it acknowledged, and we cannot resend them. */
+/** The connecting peer was restarted, or its disk failed, before it had flushed all writes that it acknowledged. We cannot resend them. */
 export const mayLackAcknowledged = (peer: PeerDevice): boolean =>
-  wasRestarted(peer) && (hasUnflushed(peer) || wasLostWithUnflushed(peer));
+  (wasRestarted(peer) && (hasUnflushed(peer) || wasLostWithUnflushed(peer))) ||
+  (peer.refusedWrite === 'completed' && peerMayLackWrites(peer));
 
 /** The peer has not yet confirmed that it has stored this diskless Primary's new current UUID. */
 export const hasYetToConfirmUuid = ({ device, peerNodeId }: PeerDevice): boolean =>

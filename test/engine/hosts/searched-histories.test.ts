@@ -10,6 +10,10 @@ test.each([
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
+  [
+    'three-disks',
+    'manager b; luck 20706; slow-disk a 0.34,; slow-disk b 1.3,; lag b c 4.2 data,; wait, 1.1 ms; pull b,; pull a,; pull c',
+  ],
   ['tiebreaker-both', 'write,; pull a; mend a,; refuse-writes a,; refuse-writes b'],
   [
     'three-disks-linstor',
