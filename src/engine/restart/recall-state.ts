@@ -77,18 +77,12 @@ export function recallDroppedWrites({ devices }: Resource, record: ResourceRecor
 }
 
 /** The crashed daemon's unflushed writes cannot be resent, so an absent disk must not return as current. Our own disk would resync it. */
-export function recallUnflushedWrites(
-  { devices }: Resource,
-  isUnverified: (device: Device) => boolean,
-): void {
-  for (const device of devices) {
-    if (isUnverified(device)) noteDroppedWrite(device);
-    const isOwnHere = hasOwnData(device) || device.options.intentionalDiskless;
-    const areAllHere = isOwnHere && device.peerDevices.filter(wantsBitmap).every(servesData);
-    if (areAllHere || !needsNewCurrentUuid(device)) continue;
-    noteInheritedWrites(device);
-    if (!hasOwnData(device)) askForNewUuid(device);
-  }
+export function recallUnflushedWrites(device: Device, isOnOwnDisk: boolean): void {
+  const isOwnHere = isOnOwnDisk || device.options.intentionalDiskless;
+  const areAllHere = isOwnHere && device.peerDevices.filter(wantsBitmap).every(servesData);
+  if (areAllHere || !needsNewCurrentUuid(device)) return;
+  noteInheritedWrites(device);
+  if (!hasOwnData(device)) askForNewUuid(device);
 }
 
 /** A peer that is connected by now no longer counts as left. */

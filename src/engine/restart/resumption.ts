@@ -1,6 +1,7 @@
 /** Brings one resource back after a restart of the daemon. Its users wait until its former state is restored, or cannot be. */
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
+import { noteDroppedWrite } from '../data/writes/own-cache';
 import { isConnected, isOpenForWriting } from '../facts/derived';
 import { type Host } from '../host';
 import { type Connection, type Resource } from '../model/objects';
@@ -239,11 +240,16 @@ export class Resumption {
     this.stage = { ...stage, kind: 'promoting' };
     runSteps(host, [requestStep(host, { command: 'primary', resource: name, force: false })], ([refusal]) => {
       if (refusal === undefined) this.hasPromoted = true;
-      if (refusal === undefined && this.after === 'crash')
-        recallUnflushedWrites(resource, (device) => this.data.hasUnverifiedData(device));
+      if (refusal === undefined && this.after === 'crash') this.recallWrites(resource);
       this.stage = stage;
       this.decideIn(refusal === undefined ? 0 : LOOK);
     });
+  }
+  private recallWrites({ devices }: Resource): void {
+    for (const device of devices) {
+      if (this.data.hasUnverifiedData(device)) noteDroppedWrite(device);
+      recallUnflushedWrites(device, this.data.isOnOwnDisk(device));
+    }
   }
   private end({ done }: Waiting, failure: string | undefined): void {
     this.stage = { kind: 'over' };
