@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'tiebreaker',
+    'luck 57578; load burst=6 later=6 think=100 flushes=0.03; lag a b 1.3 data,; lag c a 1.4,; wait, 5 ms; pull a,; pull b, until disk-operation 4; wait, 1.1 ms; mend b,; wait, until disk-operation 22; mend a,; wait, until disk-operation 4; pull a,; pull b',
+  ],
+  [
     'three-disks',
     'manager b; luck 20706; slow-disk a 0.34,; slow-disk b 1.3,; lag b c 4.2 data,; wait, 1.1 ms; pull b,; pull a,; pull c',
   ],

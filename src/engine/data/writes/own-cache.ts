@@ -121,12 +121,10 @@ export function followOwnCache(node: DeviceChange): void {
   // Before its resync has ended, the disk may fail again, and return as UpToDate without the writes.
   const isSettled = now.disk === DiskState.UpToDate || (isAttached && io.flushFails !== undefined);
   if (isSettled && io.cachedOn !== device.backing?.dataDisk) io.cachedOn = undefined;
-  if (
-    io.flushFails === 'unless-found' &&
-    now.disk === DiskState.Diskless &&
-    peers.some((peer) => becomesUpToDate(peer) && hasKeptAllWrites(peer.peerDevice))
-  )
-    io.flushFails = undefined;
+  // The first disk that returns decides, since the next writes build on its data.
+  const first = io.flushFails === 'unless-found' ? peers.find(becomesUpToDate) : undefined;
+  if (first === undefined) return;
+  io.flushFails = now.disk === DiskState.Diskless && hasKeptAllWrites(first.peerDevice) ? undefined : 'once';
 }
 /** The last disk that had a completed write has dropped it. */
 export function noteDroppedWrite({ io, resource }: Device): void {
