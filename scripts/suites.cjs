@@ -25,8 +25,8 @@ const simulated = (words, cases, ...more) => ({
 });
 const tests = (...files) => ({ command: ['node', 'node_modules/jest/bin/jest.js'], files, cases: TESTS });
 const inBand = (...files) => ({ ...tests(...files), command: [...tests().command, '--runInBand'] });
-const hourOfSearch = (options) => ({
-  ...simulated(`dist/search.cjs --seconds 3600 ${options}`.trim(), passed('histories')),
+const searchFor = (seconds, options) => ({
+  ...simulated(`dist/search.cjs --seconds ${seconds} ${options}`, passed('histories')),
   isRandom: true,
 });
 const operationsOn = (layout) => ({
@@ -83,8 +83,9 @@ module.exports = {
   'operations-three-disks': operationsOn('three-disks'),
   'operations-tiebreaker': operationsOn('tiebreaker'),
   'operations-two-disks-client': operationsOn('two-disks-client'),
-  search: { what: 'an hour of the search with two faults', ...hourOfSearch('--faults 2 --operations 1') },
-  'many-faults': { what: 'an hour of it with eight', ...hourOfSearch('--faults 8 --operations 2') },
+  search: { what: 'an hour of the search with two faults', ...searchFor(3600, '--faults 2 --operations 1') },
+  'many-faults': { what: 'an hour of it with eight', ...searchFor(3600, '--faults 8 --operations 2') },
+  'short-faults': { what: 'half an hour of it with six that are over at once', ...searchFor(1800, '--short-faults --faults 6 --operations 2') },
   soak: {
     what: 'two hours of faults, reloads and crashes on real daemons', ...inBand('test/soak'), isRandom: true,
     release: { UDRBD_SOAK_SECONDS: '3600' },

@@ -65,6 +65,7 @@ class Drawing {
       until('disk-operation', 4),
       until('disk-operation', 25),
       until('change', 1),
+      () => ',',
       until('change', 14),
     ];
     [this.faults, this.hurry, this.calm, this.diligence] = [
