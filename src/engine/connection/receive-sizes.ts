@@ -5,6 +5,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { isKnownDisk, isRealUuid } from '../facts/data-trust';
+import { isSync } from '../facts/derived';
 import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
@@ -73,10 +74,10 @@ export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint)
   return isPostponed ? checkClaim(peerDevice, 0, currentUuid) : 'ok';
 }
 
-/** A blank disk's size was agreed with no node, so it does not make the device grow. Once it has joined, it grows only with its other peers. */
+/** A blank disk's size was agreed with no node, so it does not make the device grow. Once its resync has begun, it has taken ours. */
 function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
-  const hasJoined = !peerDevice.inHandshake && isKnownDisk(peerDevice.now.pdsk);
-  if (!sameUuid(currentUuid, UUID_JUST_CREATED) || hasJoined) return adopt(peerDevice, told);
+  if (!sameUuid(currentUuid, UUID_JUST_CREATED) || isSync(peerDevice.now.repl))
+    return adopt(peerDevice, told);
   if (peerDevice.device.backing === undefined) return 'ok';
   peerDevice.sizes.cSize = determineSize(peerDevice.device);
   const result = adoptWithDisk(peerDevice, told);
@@ -149,6 +150,8 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const holdsData = consistent || cutsOffOthers(peerDevice, size);
   if (size < device.size && holdsData && (joining || lacksRoom)) {
     sizes.maxSize = 0;
+    // The peer may only be holding our blank disk to a size that the others have left. A handshake tells that from a small disk.
+    if (exchangesBitmaps(peerDevice)) return connectAgain(peerDevice);
     return refuse(peerDevice, notePeerDiskTooSmall(peerDevice, size));
   }
   const own = maximumSize(device);
