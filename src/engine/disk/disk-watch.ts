@@ -230,6 +230,8 @@ export class WatchedDisk implements Omit<Disk, 'abandon' | 'seek'> {
     const watched = this.watch.begin(waiter);
     if (watched === undefined) return;
     const onDiskDone = (error: ErrnoCode): void => {
+      // A read that was in flight when the cache was lost may have got the blocks from before.
+      if (this.watch.cache === 'lost') return watched.onDiskDone(error || Errno.EIO);
       if (error === 0 || this.watch.gaveUp) return watched.onDiskDone(error);
       this.watch.holdResults();
       watched.onDiskDone(error);

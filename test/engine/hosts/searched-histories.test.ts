@@ -12,6 +12,10 @@ test.each([
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
     'tiebreaker',
+    'load seed=238 writers=2 burst=40 later=2 eager=1 flushes=0.03 reads=0.4; slow-disk a 61,; lag a b 34 control,; lag b c 5.2 control,; wait; pull b, until change 1; refuse-writes a',
+  ],
+  [
+    'tiebreaker',
     'luck 57578; load burst=6 later=6 think=100 flushes=0.03; lag a b 1.3 data,; lag c a 1.4,; wait, 5 ms; pull a,; pull b, until disk-operation 4; wait, 1.1 ms; mend b,; wait, until disk-operation 22; mend a,; wait, until disk-operation 4; pull a,; pull b',
   ],
   [
