@@ -6,7 +6,7 @@ import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { isKnownDisk, isRealUuid } from '../facts/data-trust';
 import { isSync } from '../facts/derived';
-import { determineSize, smallest, tellsItsSize } from '../facts/device-size';
+import { determineSize, sharesData, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
 import { sameUuid } from '../model/lineage';
@@ -98,15 +98,9 @@ function passOnSmallerSize(from: PeerDevice): void {
       holdToOurSize(other);
 }
 
-/** Another peer has data beyond `size`, which we are to get by resync. */
-const cutsOffOthers = (peerDevice: PeerDevice, size: number): boolean =>
-  peerDevice.device.peerDevices.some(
-    (other) =>
-      other !== peerDevice &&
-      other.now.repl > ReplicationState.Off &&
-      other.now.pdsk >= DiskState.Outdated &&
-      other.sizes.cSize > size,
-  );
+/** Another peer has data of our present size, which we are to get by resync. The size that it last reported may predate a growth. */
+const cutsOffOthers = (peerDevice: PeerDevice): boolean =>
+  peerDevice.device.peerDevices.some((other) => other !== peerDevice && sharesData(other));
 
 /** In a connect transaction the connect is refused; otherwise the connection is dropped. */
 function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
@@ -147,11 +141,12 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   const consistent = device.now.disk >= DiskState.Outdated;
   const joining = now.repl < ReplicationState.Established || now.pdsk === DiskState.Diskless;
   const lacksRoom = sizes.dSize > 0 && sizes.dSize < device.size;
-  const holdsData = consistent || cutsOffOthers(peerDevice, size);
+  const holdsData = consistent || cutsOffOthers(peerDevice);
   if (size < device.size && holdsData && (joining || lacksRoom)) {
     sizes.maxSize = 0;
     // The peer may only be holding our blank disk to a size that the others have left. A handshake tells that from a small disk.
-    if (exchangesBitmaps(peerDevice)) return connectAgain(peerDevice);
+    if (!consistent && !peerDevice.inHandshake && isKnownDisk(now.pdsk))
+      return reconnectBecause(peerDevice.connection, 'The peer asks for a smaller size', 'info');
     return refuse(peerDevice, notePeerDiskTooSmall(peerDevice, size));
   }
   const own = maximumSize(device);

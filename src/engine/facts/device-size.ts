@@ -38,7 +38,7 @@ export function misses(device: Device, { superblock }: BackingDevice, reached: N
   });
 }
 
-const sharesData = ({ now }: PeerDevice): boolean =>
+export const sharesData = ({ now }: PeerDevice): boolean =>
   now.repl > ReplicationState.Off && now.pdsk >= DiskState.Outdated;
 
 /**
