@@ -135,7 +135,7 @@ function dataRefusalWords(
       };
     case 'peer-lacks-writes':
       return {
-        words: `${peer} was restarted and may lack writes that only the detached disk of this host has`,
+        words: `${peer} may have lost writes in a restart or a disk failure, and this host has no UpToDate disk to resync them from`,
       };
     case 'two-primaries':
       return { words: 'that would connect two Primaries, and allow-two-primaries is not set' };
