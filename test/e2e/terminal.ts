@@ -22,7 +22,7 @@ export class Terminal {
     return execFileSync('tmux', ['-L', this.server, 'capture-pane', '-p', ...options], { encoding: 'utf8' });
   }
 
-  /** What the screen shows once that is on it. */
+  /** The screen once that is on it. A frame arrives in pieces, so lines below the match may be those of the last frame. */
   async shows(wanted: RegExp): Promise<readonly string[]> {
     let lines: readonly string[] = [];
     await until(

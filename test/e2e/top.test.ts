@@ -46,7 +46,7 @@ inTerminal('1,000 resources', () => {
     const plain = `TERM=vt100 NO_COLOR=1 '${drbdadm}' top; TERM=dumb '${drbdadm}' top; read -r _`;
     const terminal = new Terminal(80, 20, env, ['/bin/sh', '-c', plain]);
     try {
-      await terminal.shows(/^ ! res700 /m);
+      await terminal.shows(/^ ! res700 [^]* q quit/m);
       // The chosen line is reversed, and nothing is coloured or bold.
       const screen = terminal.capture('-e');
       expect(screen).toContain('[7m');
@@ -64,7 +64,7 @@ inTerminal('1,000 resources', () => {
   ])('at %d columns: problems first, the last one a key away, and a filter', async (columns, rows) => {
     const terminal = new Terminal(columns, rows, env, [drbdadm, 'top']);
     try {
-      const lines = await terminal.shows(/res700 .* disconnected from/);
+      const lines = await terminal.shows(/res700 .* disconnected from[^]* q quit/);
       expect(lines[0]).toMatch(/^alpha: 1000 resources, 1 degraded .*by problems$/);
       expect(lines[0]).toHaveLength(columns);
       expect(lines[3]).toMatch(/^ ! res700 +Secondary .* disconnected from/);
@@ -75,9 +75,7 @@ inTerminal('1,000 resources', () => {
       terminal.type('End');
       await terminal.shows(/res999 /);
       terminal.type('/', 'res55', 'Enter');
-      expect(
-        (await terminal.shows(/with 'res55'/)).filter((line) => /res\d/.test(line.slice(0, 12))),
-      ).toHaveLength(11);
+      await terminal.shows(/with 'res55'.*\n.*\n.*\n(?: +res55\d? .*\n){11}\n+.* q quit$/);
     } finally {
       terminal.close();
     }
@@ -130,7 +128,7 @@ inTerminal('a fail-over', () => {
     for (let line = marked(); line !== '> drbdadm primary r0'; line = marked()) {
       const former = line;
       terminal.type('Down');
-      await until('the next command is marked', () => marked() !== former);
+      await until('the next command is marked', () => ![former, undefined].includes(marked()));
     }
     terminal.type('Enter');
     await terminal.shows(/Run 'drbdadm primary r0' on beta\? y: yes/);
