@@ -10,6 +10,9 @@ const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
   peerDevices.some(
     ({ now, reportedDisk }) => now.pdsk > DiskState.Outdated && reportedDisk > DiskState.Failed,
   );
+/** A sync target reports the end of its resync only once that is stored. */
+const mayHaveGoodDisk = (connection: Connection): boolean =>
+  hasGoodDisk(connection) || connection.peerDevices.some(({ now }) => now.pdsk === DiskState.Inconsistent);
 
 /** Called before the session ends. After an orderly disconnect, a two-phase commit, the remaining disks no longer count this peer. */
 export function keepVoteForLostPeer(connection: Connection): void {
@@ -40,7 +43,7 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
   const present = resource.connections.filter(
     (connection) => connection === joining || connection.now.cstate === ConnectionState.Connected,
   );
-  if (present.some(hasGoodDisk)) keepVotes(resource, resource.keepsVoteFor & nodesOf(present));
+  if (present.some(mayHaveGoodDisk)) keepVotes(resource, resource.keepsVoteFor & nodesOf(present));
 }
 
 /** Records the nodes that a two-phase commit did not reach, whoever coordinates it. */

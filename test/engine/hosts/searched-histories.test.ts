@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client-linstor',
+    'half-reset b c, until change 14; crash a, until disk-operation 3; half-reset c b, until disk-operation 3; write,; refuse-writes b',
+  ],
+  [
     'three-disks-linstor',
     'manager b; luck 68443; load seed=637 writers=8 later=6 think=100 blocks=4 scatter=0.3; slow-disk a 5.9,; slow-disk b 11,; lag c a 8.5 data,; hold b a, 240 ms; pull b; resize c; wait, until disk-operation 1; mend b,; unplug b a, 25 ms; power-off c; heal a b,; idle; up c, until disk-operation 6; busy, until c: -> UpToDate; unplug c b, 110 ms; pull a; replace a',
   ],
