@@ -74,8 +74,8 @@ export class ConnectionIo {
   readonly epochs: ReceiveEpoch[] = [];
   /** Writes received and not peer-acked, oldest first. */
   readonly unacked = new Fifo<PeerWrite>();
-  /** The dagtag of the last received write that was set out of sync before its peer ack, because the activity log was full. */
-  releasedUpTo = 0;
+  /** The dagtag of the last received write that was set out of sync before its peer ack. */
+  bitsSetUpTo = 0;
   /** The position at which another disk last joined the peer's write stream (`markJoin`). */
   lastJoin = 0;
   /** Data of received writes that are not on the disk yet, and the pause of the data stream while they exceed max-buffers. */
@@ -279,6 +279,8 @@ export interface PeerWrite extends SectorRange {
   readonly dagtag: number;
   readonly finished: boolean;
   readonly holdsExtents: boolean;
+  /** Only its out-of-sync bits record that a node may lack the write: it has left the activity log, or its peer ack will not set them. */
+  readonly reliesOnBits: boolean;
   /** The write is out of sync until its peer ack. One that failed, or went to a disk since detached, may get no peer ack. */
   readonly isReleasedEarly: boolean;
   retryAfterConflict(): void;

@@ -63,15 +63,15 @@ export function clearByReport(
   const clear = ({ sector, sectors }: SectorRange): number =>
     bitmap.clearRangeWhereClear(slot, reporter.bitmapSlot, sector, sectors);
   const { device, resource } = reporter;
-  if (!resource.connections.some(hasReleasedWrites)) return clear(range);
-  const released = resource.connections.flatMap(({ io }) =>
-    io.unacked.all().filter((write) => write.peerDevice.device === device && !write.holdsExtents),
+  if (!resource.connections.some(hasEarlyBits)) return clear(range);
+  const unacked = resource.connections.flatMap(({ io }) =>
+    io.unacked.all().filter((write) => write.peerDevice.device === device && write.reliesOnBits),
   );
-  return without(range, released).reduce((cleared, part) => cleared + clear(part), 0);
+  return without(range, unacked).reduce((cleared, part) => cleared + clear(part), 0);
 }
-/** Some writes left the activity log before their peer ack, so only their out-of-sync bits record that a node may lack them. */
-const hasReleasedWrites = ({ io }: Connection): boolean =>
-  (io.unacked.first()?.dagtag ?? Infinity) <= io.releasedUpTo;
+/** Some writes were set out of sync before their peer ack, which alone tells whether a reporter has them. */
+const hasEarlyBits = ({ io }: Connection): boolean =>
+  (io.unacked.first()?.dagtag ?? Infinity) <= io.bitsSetUpTo;
 
 /** The node of `slot` has a write that left the activity log early: the bits that only this has set are cleared again. */
 export function clearProvisional(

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'four-disks-client-linstor',
+    'lag a c 0.89 data,; lag c d 1.6,; unplug e c; wait, 1700 ms; unplug e b, 6.4 ms; stop-service; start-service',
+  ],
+  [
     'two-disks-client-linstor',
     'half-reset b c, until change 14; crash a, until disk-operation 3; half-reset c b, until disk-operation 3; write,; refuse-writes b',
   ],

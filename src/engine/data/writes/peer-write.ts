@@ -102,7 +102,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
 
   start(): void {
     const { io } = this.peerDevice.connection;
-    if (io.unacked.first() === this) io.releasedUpTo = 0;
+    if (io.unacked.first() === this) io.bitsSetUpTo = 0;
     io.beginDiskIo();
     takeBuffer(this.peerDevice.connection, this.data.length);
     this.peerDevice.io.countUnacked(1);
@@ -230,13 +230,18 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     if (target.bitmapSlot < 0) return;
     this.backing.bitmap.setRange(target.bitmapSlot, this.sector, this.sectors);
     this.bitsSetFor |= 1 << target.peerNodeId;
+    const { io } = this.peerDevice.connection;
+    io.bitsSetUpTo = Math.max(io.bitsSetUpTo, this.dagtag);
+  }
+  get reliesOnBits(): boolean {
+    return !this.holdsExtents || this.bitsSetFor !== 0;
   }
 
   /** Gives up the write's extents before its peer ack, and sets it out of sync for the other nodes instead. */
   releaseEarly(): void {
     if (!this.holdsExtents) return;
     const { io, peerNodeId } = this.peerDevice.connection;
-    io.releasedUpTo = Math.max(io.releasedUpTo, this.dagtag);
+    io.bitsSetUpTo = Math.max(io.bitsSetUpTo, this.dagtag);
     if (this.getsPeerAck && this.sectors <= MOST_PROVISIONAL)
       this.awaitedAck = { writer: peerNodeId, dagtag: this.dagtag };
     this.applyPeerAck(0);
