@@ -161,9 +161,9 @@ function growBitmap(device: Device, backing: BackingDevice, known: number, size:
     (device.diskOptions?.rsDiscardGranularity ?? 0) > 0 &&
     superblock.peers.every((slot) => slot.bitmapUuid === 0n) &&
     superblock.historyUuids.every((uuid) => uuid === 0n);
-  // If the device grew while in use, its new blocks count as zeros only beside an UpToDate peer, which has out-of-sync bits for us.
+  // Not if the device is in use: other disks have their own data in the new blocks.
   const zeroed =
-    (device.size === 0 || (size <= device.size && hasUpToDatePeerDisk(device))) &&
+    device.size === 0 &&
     device.diskOptions?.discardZeroesIfAligned === true &&
     superblock.currentUuid !== UUID_JUST_CREATED &&
     ((superblock.flags & DeviceFlag.WAS_UP_TO_DATE) !== 0 || thin);
