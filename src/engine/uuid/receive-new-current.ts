@@ -118,8 +118,12 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   if (!movedOn) return;
   const { twopc } = device.resource;
   if (connection.now.peerRole === Role.Unknown) peerDevice.session.hasLeftUsBehind = true;
-  else if (twopc.remoteActive) twopc.remoteEndWaiters.push(() => outdate(device));
+  else if (twopc.remoteActive) twopc.remoteEndWaiters.push(() => outdateIfBehind(device, uuid));
   else outdate(device);
+}
+/** A resync may have brought that UUID meanwhile. */
+function outdateIfBehind(device: Device, uuid: bigint): void {
+  if (isUnknownTo(device, uuid)) outdate(device);
 }
 /** Our disk gets the writes under the Primary's present UUID, but does not have all earlier ones yet. */
 function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask): void {
