@@ -59,7 +59,7 @@ export const wasRestarted = ({ uuids }: PeerDevice): boolean =>
 
 /** The connecting peer was restarted, or its disk failed, before it had flushed all writes that it acknowledged. We cannot resend them. */
 export const mayLackAcknowledged = (peer: PeerDevice): boolean =>
-  (wasRestarted(peer) && (hasUnflushed(peer) || wasLostWithUnflushed(peer))) ||
+  ((wasRestarted(peer) || peerMayLackWrites(peer)) && (hasUnflushed(peer) || wasLostWithUnflushed(peer))) ||
   (peer.refusedWrite === 'completed' && peerMayLackWrites(peer));
 
 /** The peer has not yet confirmed that it has stored this diskless Primary's new current UUID. */

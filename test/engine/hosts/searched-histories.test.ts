@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client',
+    'lag c a 17,; reset c b,; write,; reset c a, until disk-operation 4; write,; power-off b, until disk-operation 4; up b, until change 4; refuse-writes a, until disk-operation 15; reset a b',
+  ],
+  [
     'five-disks-io-error',
     'luck 54004; load seed=631 later=6; resize a, until disk-operation 1; refuse-writes a, until disk-operation 10; mend a,; wait, until change 1; wait, 0.61 ms; power-off a, until disk-operation 4; up a, until disk-operation 3; wait, 140 ms; refuse-writes e,; refuse-writes b, until disk-operation 1; detach a; refuse-writes d; refuse-writes c; mend e',
   ],

@@ -1,7 +1,7 @@
 /** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
-import { becomes } from '../../facts/transitions';
+import { ceases } from '../../facts/transitions';
 import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
@@ -119,7 +119,7 @@ function noteUnflushed(connection: Connection, areRetained: boolean): void {
     if (hasUnflushed(peerDevice, areRetained)) peerDevice.known.unflushedUuid = peerDevice.device.exposedUuid;
 }
 
-/** `unflushedUuid` is cleared only when the next connection ends, not by a failed attempt to connect. */
+/** `unflushedUuid` is cleared only after the peer has been UpToDate again: a connection may end before its resync. */
 export function forgetUnflushed(peer: PeerDeviceChange): void {
-  if (becomes((side) => peer[side].repl === ReplicationState.Off)) peer.peerDevice.known.unflushedUuid = 0n;
+  if (ceases((side) => peer[side].pdsk === DiskState.UpToDate)) peer.peerDevice.known.unflushedUuid = 0n;
 }
