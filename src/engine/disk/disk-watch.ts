@@ -35,6 +35,8 @@ export interface DiskWatchOwner {
   onDiskHangs(limit: number): void;
   /** A disk was gone for a moment with unflushed writes. Called before the requests fail that have ended since. */
   onCacheLost(): void;
+  /** `isExamining` has changed. */
+  onExamination(): void;
 }
 
 /** An entry in the list of requests in flight, which is ordered by age. */
@@ -131,7 +133,10 @@ export class DiskWatch {
 
   /** Until as many calls of `releaseResults`, no flush succeeds and no read returns data: the disk may have lost its cache. */
   holdResults(): void {
-    this.examinations++;
+    if (this.examinations++ === 0) this.owner.onExamination();
+  }
+  get isExamining(): boolean {
+    return this.examinations > 0;
   }
   releaseResults(isCacheLost: boolean): void {
     if (isCacheLost && this.cache !== 'lost' && !this.gaveUp) {
@@ -140,6 +145,7 @@ export class DiskWatch {
       this.owner.onCacheLost();
     }
     if (--this.examinations > 0) return;
+    this.owner.onExamination();
     const failure = this.cache === 'lost' ? Errno.EIO : 0;
     for (const { request, error } of this.held.splice(0)) this.ended(request, error || failure);
   }

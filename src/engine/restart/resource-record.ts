@@ -27,6 +27,8 @@ export interface VolumeRecord {
   readonly hasAllWrites?: true;
   /** A flush has reported lost writes, but not yet to every writer. */
   readonly flushErrorOwed?: true;
+  /** A read has failed, and it is not known yet whether the disk has lost its cache. */
+  readonly isExamined?: true;
 }
 export interface ResourceRecord {
   readonly snapshot: ResourceSnapshot;
@@ -66,6 +68,7 @@ function volumeRecord(device: Device): VolumeRecord {
     ...(device.now.disk >= DiskState.Inconsistent && !device.mayLackWrites && { hasAllWrites: true }),
     ...((io.flushFails !== undefined || resendsOnlyCopy(device)) && { flushFails: true }),
     ...(isOwed && { flushErrorOwed: true }),
+    ...(backing?.dataDisk.watch.isExamining && { isExamined: true }),
   };
 }
 
@@ -131,6 +134,9 @@ export const withoutUsers = <Record extends ResourceRecord>(record: Record): Rec
     devices: record.snapshot.devices.map((device) => ({ ...device, info: { ...device.info, open: false } })),
   },
 });
+
+export const examinedDisks = ({ volumes = [] }: ResourceRecord): ReadonlySet<number> =>
+  new Set(volumes.filter(({ isExamined }) => isExamined).map(({ minor }) => minor));
 
 /** The record changed so that the disks of these minors are attached again, but not trusted: they may have lost their caches. */
 export const withFailedDisks = (record: ResourceRecord, minors: ReadonlySet<number>): ResourceRecord => ({

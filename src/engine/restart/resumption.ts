@@ -21,7 +21,14 @@ import {
   recallVotes,
   regainTiebreaker,
 } from './recall-state';
-import { isInUse, isOpen, type ResourceRecord, votesOf, withFailedDisks } from './resource-record';
+import {
+  examinedDisks,
+  isInUse,
+  isOpen,
+  type ResourceRecord,
+  votesOf,
+  withFailedDisks,
+} from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
 
@@ -68,7 +75,8 @@ export class Resumption {
     private readonly after: 'reload' | 'crash',
   ) {
     this.name = record.snapshot.name;
-    this.data = new SameData(record);
+    if (after === 'crash') this.record = withFailedDisks(record, examinedDisks(record));
+    this.data = new SameData(this.record);
     this.unsubscribe = host.subscribe(({ resource }) => {
       if (resource !== this.name) return;
       this.look();

@@ -77,6 +77,7 @@ export function open(
     patience: () => ({ age: Infinity, silence: Infinity }),
     onDiskHangs: () => undefined,
     onCacheLost: () => undefined,
+    onExamination: () => undefined,
   };
   let backing: BackingDevice | undefined;
   let failure: AttachFailure | undefined;

@@ -36,6 +36,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
     patience: () => patienceWithDisk(device),
     onDiskHangs: (limit) => giveUpHangingDisk(device, limit),
     onCacheLost: () => handleLostCache(device),
+    onExamination: () => resource.host.settings.onRecordChanged?.(resource.name),
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
     share: (words) => resource.host.ports.sharedMemory?.allocate(minor, words),
     unshare: () => resource.host.ports.sharedMemory?.release(minor),
