@@ -31,7 +31,10 @@ export function setMembers(resource: Resource, members: NodeMask): void {
   for (const device of resource.devices) {
     device.known.mayHaveMetOthers |= reached;
     if (device.backing === undefined) continue;
-    device.backing.superblock.members = members;
+    const { superblock } = device.backing;
+    superblock.members = members;
+    // A disk that is being attached still has the flag that it had with other members.
+    if (!device.now.haveQuorum) superblock.flags = (superblock.flags & ~DeviceFlag.HAVE_QUORUM) >>> 0;
     markDirty(device);
     if (before === ownNode(resource)) persistForQuorum(device);
   }

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks-linstor',
+    'manager b; load seed=839 writers=8 burst=40 later=2 think=1 flushes=0.03 overlaps=1 sectors=12; reset c a,; reset b a,; refuse-writes a, until disk-operation 19; mend a',
+  ],
+  [
     'three-disks-io-error',
     'manager b; load seed=547 writers=8 burst=16 later=6 think=0 eager=0 flushes=0.15 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=32 sectors=0 scatter=0 scattered=1; slow-disk a 5,; slow-disk b 19,; slow-disk c 13,; wait, 4.1 ms; crash c, until change 10; wait, 0.22 ms; refuse-writes a, until disk-operation 4; wait, 0.011 ms; crash a, until change 1; wait, 40 ms; mend a,; slow-disk a 21,; write,; wait, until disk-operation 22; wait, 200 ms; pull b, until disk-operation 4; crash b, until disk-operation 2; mend b',
   ],
