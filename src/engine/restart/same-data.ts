@@ -189,8 +189,7 @@ export class SameData {
     const servers = peerDevices.filter(servesData);
     const differs = ({ uuids }: PeerDevice): boolean =>
       servers.some(({ peerNodeId }) => uuids?.bitmapUuids[peerNodeId] !== 0n);
-    const isBehind = (peer: PeerDevice): boolean =>
-      this.attachedAnew.has(diskKey(peer)) && peerMayLackWrites(peer) && differs(peer);
+    const isBehind = (peer: PeerDevice): boolean => this.attachedAnew.has(diskKey(peer)) && differs(peer);
     return this.before.snapshot.info.role === Role.Primary && servers.some(isBehind);
   }
 

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks-io-error',
+    'manager b; load burst=40 later=6 flushes=0.03 sectors=40; slow-disk a 1.8,; lag a b 1.6,; crash c,; crash b, until change 1; wait, 1.1 ms; refuse-writes a,; refuse-writes b, until change 1; mend a,; crash a, until change 12; wait, 0.016 ms; refuse-writes a,; refuse-writes b,; mend b,; mend a',
+  ],
+  [
     'three-disks-linstor',
     'manager b; load seed=839 writers=8 burst=40 later=2 think=1 flushes=0.03 overlaps=1 sectors=12; reset c a,; reset b a,; refuse-writes a, until disk-operation 19; mend a',
   ],
