@@ -4,7 +4,6 @@ import { DiskState, Role } from '../../control/contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
-import { servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { nodesIn, nodesOf } from '../node-mask';
@@ -53,9 +52,8 @@ function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): 
     return [{ path: dataDisk.path, size: layout.superblockByte + SUPERBLOCK_BYTES }];
   return [dataDisk, metaDisk].map(({ path, size }) => ({ path, size }));
 }
-/** Completed writes are being resent to a disk that may have lost them. The next daemon would trust that disk. */
-const resendsOnlyCopy = ({ io, now, peerDevices }: Device): boolean =>
-  io.isResending && now.disk !== DiskState.UpToDate && peerDevices.some(servesData);
+/** Completed writes are to be resent to a disk that may have lost them. The next daemon might trust that disk. */
+const resendsOnlyCopy = ({ io, now }: Device): boolean => io.isResending && now.disk !== DiskState.UpToDate;
 
 function volumeRecord(device: Device): VolumeRecord {
   const { minor, exposedUuid, backing, io } = device;

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client',
+    'write,; power-off a, until change 1; refuse-writes b, until change 2; up a, until change 8; resize a, until change 5; crash b, until disk-operation 11; half-reset c a,; half-reset b a, until disk-operation 2; crash c',
+  ],
+  [
     'three-disks-io-error',
     'manager b; load burst=40 later=6 flushes=0.03 sectors=40; slow-disk a 1.8,; lag a b 1.6,; crash c,; crash b, until change 1; wait, 1.1 ms; refuse-writes a,; refuse-writes b, until change 1; mend a,; crash a, until change 12; wait, 0.016 ms; refuse-writes a,; refuse-writes b,; mend b,; mend a',
   ],
