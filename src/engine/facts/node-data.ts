@@ -9,7 +9,7 @@ import { isOlder, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, unusedBitmapIndex } from '../model/meta-data';
 import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
-import { complement, hasNode, nodesIn } from '../node-mask';
+import { bitOf, complement, hasNode, nodesIn } from '../node-mask';
 import { currentUuidOf, isRealUuid, isSetTo, standsForExposed } from './data-trust';
 import { hasYetToConfirmUuid } from './unflushed-writes';
 import { skippedUuids } from './unused-uuid';
@@ -161,7 +161,9 @@ function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeDat
 /** The peer was lost, or lost its disk, and may have the exposed UUID. A sync target reports its source's UUID, and may have it by now. */
 function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
   const { now, peerUuid, device } = peer;
-  const hadIt = reportsUuid(peer, device.exposedUuid);
+  // What a node reports after its disk has failed need not be what that disk has stored.
+  const wasSent = ((device.io.unconfirmedUuid?.sentTo ?? 0) & bitOf(peer.peerNodeId)) !== 0;
+  const hadIt = wasSent || reportsUuid(peer, device.exposedUuid);
   if (now.repl >= ReplicationState.Established)
     return now.pdsk < DiskState.Inconsistent && wantsBitmap(peer) && hadIt;
   return hadIt || peerUuid === 0n;

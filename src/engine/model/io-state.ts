@@ -122,6 +122,7 @@ export interface ConflictWaiter {
 export interface UnconfirmedUuid {
   /** A peer that makes this epoch durable has stored the UUID. */
   readonly announcedInEpoch: number;
+  readonly sentTo: number;
   /** The peers that have not confirmed it: node ids, as bits. */
   awaited: number;
 }

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks',
+    'manager b; lag a b 0.27 data,; refuse-writes c,; refuse-writes b, until disk-operation 1; wait, 0.33 ms; wait, until change 1; mend c,; slow-disk c 1,',
+  ],
+  [
     'two-disks-client',
     'write,; power-off a, until change 1; refuse-writes b, until change 2; up a, until change 8; resize a, until change 5; crash b, until disk-operation 11; half-reset c a,; half-reset b a, until disk-operation 2; crash c',
   ],

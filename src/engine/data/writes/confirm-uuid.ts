@@ -21,8 +21,8 @@ const suspendsWithoutQuorum = ({ options }: Resource): boolean => options.onNoQu
 
 /** Called once the UUID is sent. Writes in flight wait too: after a power loss, a peer with them would look no newer than one without. */
 export function awaitUuidConfirmation({ resource, io, peerDevices }: Device): void {
-  const peers = peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established);
-  io.unconfirmedUuid = { announcedInEpoch: resource.io.epoch, awaited: bitsOf(peers) };
+  const sentTo = bitsOf(peerDevices.filter(({ now }) => now.repl >= ReplicationState.Established));
+  io.unconfirmedUuid = { announcedInEpoch: resource.io.epoch, sentTo, awaited: sentTo };
 }
 
 export function noteUuidConfirmed({ device: { io }, peerNodeId }: PeerDevice): void {
