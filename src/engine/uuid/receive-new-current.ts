@@ -173,7 +173,7 @@ function noteNode({ device, slot }: PeerDevice): void {
 function waitForSuperblock({ device, connection }: PeerDevice): void {
   syncMetadata(device, pauseReading(connection));
 }
-function outdate(device: Device): void {
+export function outdate(device: Device): void {
   changeState(device.resource, { tag: 'receive-current-uuid', hard: true }, () => {
     device.next.disk = atMostOutdated(device.next.disk);
   });

@@ -2,8 +2,8 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isSetTo } from '../facts/data-trust';
-import { hasDisk, isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import { currentUuidOf, hasNewerUuidThan, isSetTo } from '../facts/data-trust';
+import { hasDisk, hasPrimaryPeer, isStable, isSyncTarget, isVerify, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
 import { skippedUuids } from '../facts/unused-uuid';
@@ -25,7 +25,7 @@ import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
-import { receiveNewCurrent } from './receive-new-current';
+import { outdate, receiveNewCurrent } from './receive-new-current';
 import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
@@ -75,6 +75,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   }
   if (hasExposedDataAgain(peerDevice)) trustPeerAgain(peerDevice);
   if (hasMovedOn) trustCaughtUpPeers(device);
+  if (isOvertakenInVerify(peerDevice)) outdate(device);
 
   notePeerHasNoBits(peerDevice);
 
@@ -108,6 +109,13 @@ function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
  */
 const isLeftBehind = ({ device }: PeerDevice, weak: NodeMask): boolean =>
   hasNode(weak, device.resource.nodeId) && device.now.disk >= DiskState.Outdated;
+
+/** The peer has followed a Primary that we do not reach. During a verify its offer of a resync is ignored, and we could be promoted. */
+function isOvertakenInVerify(peer: PeerDevice): boolean {
+  const { device, resource, now } = peer;
+  if (!isVerify(now.repl) || resource.isPrimary || hasPrimaryPeer(resource)) return false;
+  return hasNewerUuidThan(peer, currentUuidOf(device));
+}
 
 /** Records the node ids that the peer knows, ours included: those nodes may need a bitmap some day. */
 function learnNodes(device: Device, received: PeerUuids): void {

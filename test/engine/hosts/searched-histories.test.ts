@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'two-disks-client-io-error',
+    'lag a c 16 data,; jitter a c 62,; resize-clean a; half-reset b c,; reset c a,; verify a b, until disk-operation 4; write,; reset c b',
+  ],
+  [
     'three-disks',
     'manager b; lag a b 0.27 data,; refuse-writes c,; refuse-writes b, until disk-operation 1; wait, 0.33 ms; wait, until change 1; mend c,; slow-disk c 1,',
   ],
