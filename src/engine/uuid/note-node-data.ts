@@ -32,6 +32,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     if (
       mayHaveEndedResync(peer) ||
       isTargetLeftBehind(peer) ||
+      mayTakeSentUuid(change, peer) ||
       mayWorkOnOurData(change, peer) ||
       mayBeSyncedByOthers(change, peer) ||
       mayEndResyncUnasked(change, peer)
@@ -79,6 +80,13 @@ const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
   old.pdsk === DiskState.Inconsistent &&
   old.repl !== ReplicationState.Ahead &&
   now.repl === ReplicationState.Ahead;
+
+/** We stop writing to an UpToDate peer that still has a bitmap UUID. Our current UUID may be on its way to it. */
+const mayTakeSentUuid = (change: StateChange, { peerDevice, old, new: now }: PeerDeviceChange): boolean =>
+  change.new.role === Role.Primary &&
+  old.pdsk === DiskState.UpToDate &&
+  now.pdsk !== DiskState.UpToDate &&
+  (peerDevice.slot?.bitmapUuid ?? 0n) !== 0n;
 
 /**
  * An absent Primary without data of its own may expose our current UUID, whatever its bitmap UUID says. If it was only frozen, it would

@@ -11,6 +11,10 @@ test.each([
   ],
   ['tiebreaker-io-error', 'unplug a b; fail a; mend a; write,; crash c'],
   [
+    'three-disks-client',
+    'luck 60458; volumes 2; load seed=738 writers=8 burst=16 later=0 think=1 eager=0.2 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=4 sectors=12 scatter=0 scattered=1; lag a c 4.5 data,; lossy a c 0.03,; lag b a 6.2,; lag b c 10 data,; lag b d 9.4 data,; lag c a 9.5 data,; lag c b 1.7 control,; lag c d 5.8,; lag d b 7 data,; lag d c 1.7,; reset a d, until change 11; kill d,; up d',
+  ],
+  [
     'two-disks-client-io-error',
     'lag a c 16 data,; jitter a c 62,; resize-clean a; half-reset b c,; reset c a,; verify a b, until disk-operation 4; write,; reset c b',
   ],
