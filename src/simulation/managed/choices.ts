@@ -14,7 +14,17 @@ const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break
   'reset',
   'half-reset',
 );
-const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw', 'busy', 'start-service'];
+const REPAIRS = [
+  'mend-fencing',
+  'heal',
+  'mend',
+  'up',
+  'attach',
+  'add',
+  'thaw',
+  'busy',
+  'start-service',
+].concat('unthrottle');
 
 export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
 export const isRepair = ({ verb }: Step): boolean => REPAIRS.includes(verb);
@@ -67,6 +77,7 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
     ...stepsFor('add', nodes, canBeAdded),
     ...(cluster.manager.isStopped ? [stepOf('start-service')] : []),
     ...(cluster.isIdle ? [stepOf('busy')] : []),
+    ...(cluster.throttle === undefined ? [] : [stepOf('unthrottle')]),
   ];
 }
 

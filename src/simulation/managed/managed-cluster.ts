@@ -55,6 +55,8 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   partialWrites = 0;
   /** The application reads, and begins no writes. */
   isIdle = false;
+  /** KiB/s of all resyncs and verifies, so that they last as on a large disk. Below 5 they stand still. */
+  throttle: number | undefined;
   private readonly upToDate = new Set<ManagedNode>();
   private readonly copies = new CopiesInFlight();
   private readonly hashes: number[] = [];

@@ -2,8 +2,9 @@
 import { type ControlRequest } from '../../control/contract/requests';
 import { DiskState } from '../../control/contract/states';
 import { type EnginePorts } from '../../engine/ports';
+import { peerDeviceDefaults } from '../../options/option-values';
 import { type Done, isDone, Node } from '../cluster/node';
-import { connectRequest } from '../cluster/requests';
+import { connectRequest, toPeer } from '../cluster/requests';
 import { type StopKind } from '../world/simulated-host';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
@@ -72,6 +73,20 @@ export class ManagedNode extends Node {
     const connect = (): void =>
       this.runAll(this.peers.filter((peer) => this.standsAlone(peer)).map((peer) => connectRequest(peer)));
     this.runAll(newPeers, () => this.attach(connect));
+  }
+
+  override newPeer(peer: Node): ControlRequest[] {
+    return super.newPeer(peer).concat(this.cluster.throttle === undefined ? [] : this.rateRequest(peer));
+  }
+
+  rateRequest(peer: Node): ControlRequest {
+    const { throttle } = this.cluster;
+    const usual = {
+      'c-plan-ahead': peerDeviceDefaults['c-plan-ahead'],
+      ...this.connectionTo(peer)?.peerDevice,
+    };
+    const options = throttle === undefined ? usual : { 'c-plan-ahead': 0, 'resync-rate': throttle };
+    return { command: 'peer-device-options', ...toPeer(peer), volume: 0, options, setDefaults: false };
   }
 
   protected override withPorts(ports: EnginePorts): EnginePorts {

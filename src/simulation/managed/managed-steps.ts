@@ -76,6 +76,17 @@ function replace(node: ManagedNode): void {
   else attachNew();
 }
 
+/** A node that is busy or frozen gets the rate later, and one that is down when it starts. */
+function applyRate(node: ManagedNode): void {
+  if (node.canCrash) node.runAll(node.forAllVolumes(node.peers.map((peer) => node.rateRequest(peer))));
+  else if (node.alive) node.later(500, () => applyRate(node));
+}
+
+function setThrottle(cluster: ManagedCluster, rate?: number): void {
+  cluster.throttle = rate;
+  cluster.nodes.forEach(applyRate);
+}
+
 const ifIdle = (operation: (node: ManagedNode) => void) => (node: ManagedNode) =>
   node.isIdle && operation(node);
 
@@ -115,6 +126,8 @@ export const managedSteps: Steps<ManagedCluster> = {
     const end = world.now() + patience;
     while (!nodes.some(({ application }) => application.hasUnflushed) && world.step(end));
   },
+  throttle: (args) => setThrottle(args.cluster, args.number()),
+  unthrottle: ({ cluster }) => setThrottle(cluster),
   idle: ({ cluster }) => void (cluster.isIdle = true),
   busy: ({ cluster }) => void (cluster.isIdle = false),
   'stop-service': ({ cluster }) => cluster.manager.setStopped(true),

@@ -24,6 +24,10 @@ const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compar
 type Style = 'usual' | 'plain' | 'short-faults';
 const SHORT_FAULTS = ['pull', 'refuse-writes', 'power-off', 'crash', 'kill', 'reset', 'half-reset'];
 
+/** The share of histories whose resyncs and verifies outlast the next steps, and the rates of those in KiB/s. */
+const THROTTLED = 0.15;
+const RATES = [1, 1, 1, 40, 400];
+
 class Drawing {
   /** Most milliseconds of a slow link and of a slow disk, and how many of them are slow. */
   private readonly speeds: { readonly link: number; readonly disk: number; readonly share: number };
@@ -78,7 +82,19 @@ class Drawing {
 
   begin(): void {
     for (const node of this.cluster.nodes) this.drawSpeeds(node, node.peers);
+    if (this.style !== 'plain' && this.random.chance(THROTTLED)) this.throttle();
     if (this.random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
+  }
+
+  private throttle(): void {
+    const { cluster, random } = this;
+    this.line(`throttle ${random.pick(RATES)}, 1 ms`);
+    const share = random.pick([0, 0.5, 1]);
+    for (const link of cluster.links.filter(() => random.chance(share))) {
+      const [one, two] = random.chance(0.5) ? link : [link[1], link[0]];
+      if (one.diskIsUpToDate && one.seesUpToDate(two))
+        this.line(`verify ${one.letter} ${two.letter}, 500 ms`);
+    }
   }
 
   play(): void {
@@ -103,9 +119,11 @@ class Drawing {
     return this.left.faults + this.left.operations;
   }
 
-  /** The oldest first. */
+  /** The oldest first. A throttle stays to the end. */
   private repairs(): string[] {
-    const possible = possibleRepairs(this.cluster).map(printStep);
+    const possible = possibleRepairs(this.cluster)
+      .map(printStep)
+      .filter((repair) => repair !== 'unthrottle');
     this.due = [...new Set([...this.due, ...possible])].filter((repair) => possible.includes(repair));
     return this.due;
   }
@@ -114,6 +132,7 @@ class Drawing {
   private anyStep(repairsFirst: boolean): boolean {
     const { cluster, random, left, stepsLeft } = this;
     if (stepsLeft > 0 && random.chance(this.calm)) this.step(random.pick(['idle', 'idle', 'stop-service']));
+    if (cluster.throttle !== undefined && random.chance(0.1)) this.throttle();
     const repairs = this.repairs();
     const hanging = cluster.nodes.find((node) => node.disk.medium.hanging && node.diskIsUpToDate);
     // What an operator does who does not wait for `disk-timeout`.
