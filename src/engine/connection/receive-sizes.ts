@@ -5,7 +5,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { isKnownDisk, isRealUuid } from '../facts/data-trust';
-import { isSync } from '../facts/derived';
+import { actsAsEstablished, isSync } from '../facts/derived';
 import { determineSize, sharesData, smallest, tellsItsSize } from '../facts/device-size';
 import { exchangesBitmaps } from '../handshake/expect-bitmap';
 import { changeOptionsOfDisk } from '../model/device-disk';
@@ -200,7 +200,7 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
     }
     sendSizes(other, 0);
     if (other.inHandshake) expectNewStorage(other, known);
-    else if (other.now.repl === ReplicationState.Established && mayLead(other)) syncNewStorage(other);
+    else if (actsAsEstablished(other.now.repl) && mayLead(other)) syncNewStorage(other);
   }
 }
 

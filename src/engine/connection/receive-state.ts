@@ -22,6 +22,7 @@ import { noteDiskSeen, storeVote } from '../uuid/store-vote';
 import { hasNewerUuidThan, isDetached, isOtherThanExposed, isStale } from '../facts/data-trust';
 import {
   isBitmapExchange,
+  isInResync,
   isStartingSync,
   isSync,
   isSyncSource,
@@ -323,9 +324,8 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
 
 /** We want a resync that the peer has not decided on yet: it has to compare as well. */
 function tellPeerOfResync(peerDevice: PeerDevice, announced: PeerState): void {
-  const undecided =
-    announced.conn <= ReplicationState.Established && announced.disk !== DiskState.Negotiating;
-  if (peerDevice.now.repl <= ReplicationState.Established || !undecided) return;
+  const undecided = !isInResync(announced.conn) && announced.disk !== DiskState.Negotiating;
+  if (!isInResync(peerDevice.now.repl) || !undecided) return;
   sendUuids(peerDevice, 0n);
   sendState(peerDevice);
 }

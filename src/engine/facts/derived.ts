@@ -58,7 +58,7 @@ const awaitsData = (node: DeviceChange): boolean =>
   !hasAccessibleData(node, 'new') &&
   node.peers.some(
     ({ peerDevice, new: { repl, pdsk } }) =>
-      repl === ReplicationState.Established &&
+      actsAsEstablished(repl) &&
       (pdsk === DiskState.Consistent ||
         (pdsk === DiskState.Outdated && peerDevice.session.lastReplState < ReplicationState.Established)) &&
       sameUuid(peerDevice.peerUuid, node.device.exposedUuid),
@@ -85,9 +85,9 @@ export function isUnstableForIo(node: DeviceChange): boolean {
   const { disk } = node.new;
   if (disk === DiskState.Attaching || disk === DiskState.Negotiating || awaitsData(node)) return true;
   if (awaitsPrecedence(node.device.resource)) return true;
-  const { Established, WFBitMapT, WFSyncUUID, Behind } = ReplicationState;
+  const { WFBitMapT, WFSyncUUID, Behind } = ReplicationState;
   return node.peers.some(({ peerDevice, new: { repl, pdsk } }) => {
-    if (repl === Established) return pdsk === DiskState.Negotiating || peerDevice.session.peerAttaching;
+    if (actsAsEstablished(repl)) return pdsk === DiskState.Negotiating || peerDevice.session.peerAttaching;
     return repl === WFBitMapT || repl === WFSyncUUID || repl === Behind;
   });
 }
@@ -169,6 +169,11 @@ export const isAheadOrBehind = (repl: ReplicationState): boolean => repl >= Repl
 export const isSync = (repl: ReplicationState): boolean => isSyncTarget(repl) || isSyncSource(repl);
 export const isVerify = (repl: number): boolean =>
   repl === ReplicationState.VerifyS || repl === ReplicationState.VerifyT;
+/** A verify only reads, and may take hours. So nothing waits for it, and a resync that becomes due takes its place. */
+export const actsAsEstablished = (repl: number): boolean =>
+  repl === ReplicationState.Established || isVerify(repl);
+/** Any stage of a resync, Ahead and Behind included. */
+export const isInResync = (repl: number): boolean => repl > ReplicationState.Established && !isVerify(repl);
 export const isRunningSync = (repl: ReplicationState): boolean =>
   repl === ReplicationState.SyncSource || repl === ReplicationState.SyncTarget;
 export const isPausedSync = (repl: ReplicationState): boolean =>
@@ -229,7 +234,7 @@ export const gainsDisk = (peer: PeerDeviceChange): boolean => becomes((side) => 
 /** A Primary also writes to a peer that has returned with its exposed UUID and is about to report UpToDate: no UUID would show a gap. */
 export const getsWrites = (peerDevice: PeerDevice, peer: PeerDeviceState, { disk }: DeviceState): boolean =>
   shouldReplicate(peer) ||
-  (peer.repl === ReplicationState.Established &&
+  (actsAsEstablished(peer.repl) &&
     (peer.pdsk === DiskState.Consistent ||
       (peer.pdsk === DiskState.Outdated && disk === DiskState.Diskless)) &&
     reportsUuid(peerDevice, peerDevice.device.exposedUuid));

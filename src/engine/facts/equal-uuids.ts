@@ -6,7 +6,7 @@ import { outOfSyncBits, slotBits } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { currentUuidOf, peerSlotsOf } from './data-trust';
-import { peerSays } from './derived';
+import { actsAsEstablished, peerSays } from './derived';
 
 export const hasThirdNode = ({ device }: PeerDevice): boolean =>
   device.peerDevices.length > 1 ||
@@ -56,7 +56,7 @@ export const lacksOurWrites = (peer: PeerDevice): boolean =>
  */
 export function hasUnsharedWrites({ device, peers }: DeviceChange): boolean {
   const inSync = peers.filter(
-    ({ new: { repl, pdsk } }) => repl === ReplicationState.Established && pdsk === DiskState.UpToDate,
+    ({ new: { repl, pdsk } }) => actsAsEstablished(repl) && pdsk === DiskState.UpToDate,
   );
   const hasAll = (nodeId: number): boolean => inSync.some((peer) => peer.peerDevice.peerNodeId === nodeId);
   return peerSlotsOf(device).some(

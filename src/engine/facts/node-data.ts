@@ -13,7 +13,7 @@ import { bitOf, complement, hasNode, nodesIn } from '../node-mask';
 import { currentUuidOf, isRealUuid, isSetTo, standsForExposed } from './data-trust';
 import { hasYetToConfirmUuid } from './unflushed-writes';
 import { skippedUuids } from './unused-uuid';
-import { getsBitsOnly } from './derived';
+import { actsAsEstablished, getsBitsOnly } from './derived';
 
 export type NodeData =
   /** The node has our current UUID, and will take the next one. */
@@ -114,7 +114,7 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
   if (outOfSyncBits(peer) === 0 && isOlder(bitmapUuid, currentUuid)) return true;
   return device.peerDevices.some(
     (other) =>
-      other.now.repl === ReplicationState.Established &&
+      actsAsEstablished(other.now.repl) &&
       reportsUuid(other, currentUuid) &&
       !provesOlder(reportedBitmapUuid(other.uuids, node), currentUuid),
   );

@@ -4,10 +4,10 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { reportsUuid } from '../model/lineage';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { hasNode } from '../node-mask';
-import { isSyncTarget, peerSays } from './derived';
+import { actsAsEstablished, isSyncTarget, peerSays } from './derived';
 
 const isEstablishedOrSyncs = (repl: ReplicationState): boolean =>
-  repl === ReplicationState.Established ||
+  actsAsEstablished(repl) ||
   repl === ReplicationState.WFBitMapS ||
   (repl >= ReplicationState.SyncSource && repl <= ReplicationState.PausedSyncT);
 

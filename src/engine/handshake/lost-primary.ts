@@ -5,10 +5,18 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { allOfSome } from '../all-of-some';
 import { currentUuidOf, hasReconcileHold, isKnownDisk, isSetTo } from '../facts/data-trust';
-import { isStable, isSyncSource, weakNodes } from '../facts/derived';
+import {
+  actsAsEstablished,
+  isInResync,
+  isStable,
+  isSyncSource,
+  isVerify,
+  peerSays,
+  weakNodes,
+} from '../facts/derived';
 import { bothHaveDisks } from '../facts/peer-devices';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, writeBitmap } from '../model/meta-data';
@@ -65,7 +73,7 @@ export function noteFailedDisk(node: DeviceChange, { peerDevice, new: now }: Pee
 
 /** *In commit.* True if that ends a reconciliation. */
 export function endReconciliation({ peerDevice, old, new: now }: PeerDeviceChange): boolean {
-  const isOver = old.repl > ReplicationState.Established && now.repl <= ReplicationState.Established;
+  const isOver = isInResync(old.repl) && !isInResync(now.repl);
   const isSource =
     isSyncSource(now.repl) && !isSyncSource(old.repl) && peerDevice.reconciliation === 'awaiting-peer';
   if (peerDevice.reconciliation === undefined || !(isOver || isSource)) return false;
@@ -161,8 +169,7 @@ function letPeerCompare({ peerDevices, resource }: Connection): void {
   const state = committedState(resource);
   for (const peerDevice of peerDevices) {
     const stable = isStable(state, committedDevice(peerDevice.device), 'new');
-    if (stable && peerDevice.now.repl === ReplicationState.Established)
-      sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
+    if (stable && actsAsEstablished(peerDevice.now.repl)) sendUuids(peerDevice, UUID_FLAG.GOT_STABLE);
   }
 }
 
@@ -178,9 +185,10 @@ function byUuids(peerDevice: PeerDevice): Direction {
   return isSetTo(theirs, superblock.currentUuid) ? 'target' : 'incomparable';
 }
 
-const isComparable = ({ now, device }: PeerDevice): boolean =>
-  now.repl <= ReplicationState.Established &&
-  (device.now.disk === DiskState.Consistent || device.now.disk === DiskState.UpToDate);
+/** Each side decides by itself, and a kernel module does not reconcile during a verify. */
+const isComparable = (peer: PeerDevice): boolean =>
+  (isVerify(peer.now.repl) ? peerSays(peer, OWN_UUID_FLAGS) : !isInResync(peer.now.repl)) &&
+  (peer.device.now.disk === DiskState.Consistent || peer.device.now.disk === DiskState.UpToDate);
 
 /** The directions of all volumes as one; `incomparable` also if they contradict each other. */
 function commonDirection(peerDevices: readonly PeerDevice[]): Direction {

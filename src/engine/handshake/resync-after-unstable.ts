@@ -7,7 +7,7 @@ import {
   replicationStateName,
 } from '../../control/contract/states';
 import { mayReturnToUpToDate } from '../facts/data-trust';
-import { isAheadOrBehind } from '../facts/derived';
+import { actsAsEstablished, isAheadOrBehind } from '../facts/derived';
 import { bothHaveDisks } from '../facts/peer-devices';
 import { outOfSyncBits } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -75,7 +75,7 @@ export function syncAgain(peerDevice: PeerDevice, repl: ReplicationState): void 
   if (peerDevice.session.resyncAgain === 0) return;
   peerDevice.session.resyncAgain--;
   const begin = (): void => {
-    if (peerDevice.now.repl !== ReplicationState.Established) return;
+    if (!actsAsEstablished(peerDevice.now.repl)) return;
     setState(peerDevice, { repl }, { tag: 'resync-again', verbose: true });
     expectBitmap(peerDevice.connection, [peerDevice]);
   };

@@ -1,13 +1,13 @@
 /** The only writer of `PeerDevice.data`, which qualifies our out-of-sync bits for a peer, and of the last resync decision. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { currentUuidOf, isStale } from '../facts/data-trust';
-import { getsEstablished, isSync, isSyncSource } from '../facts/derived';
+import { actsAsEstablished, getsEstablished, isInResync, isSync, isSyncSource } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange } from '../model/state-change';
 import { NO_NODES, nodesWhere } from '../node-mask';
 
-const { Off, Established } = ReplicationState;
+const { Off } = ReplicationState;
 
 /** Part of every commit. */
 export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
@@ -19,17 +19,17 @@ export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
     known.mayHaveReached = 0n;
   }
   if (isSyncSource(old.repl) && now.repl === Off) known.mayHaveReached = peerDevice.announced.currentUuid;
-  if (now.repl !== Established) peerDevice.session.isResyncRefused = false;
+  if (!actsAsEstablished(now.repl)) peerDevice.session.isResyncRefused = false;
   // The flag survives a disconnect, since the peer keeps those data.
-  if (connects || now.repl > Established) data.tookOtherData = false;
-  else if (now.repl === Established && takesOtherData(node, peer)) data.tookOtherData = true;
+  if (connects || isInResync(now.repl)) data.tookOtherData = false;
+  else if (actsAsEstablished(now.repl) && takesOtherData(node, peer)) data.tookOtherData = true;
 }
 
 /** The peer becomes the sync target of a third node, or still is one when the resync between us ends. */
 function takesOtherData(node: DeviceChange, { old, new: { pdsk } }: PeerDeviceChange): boolean {
   const { Inconsistent, Outdated, UpToDate, DUnknown } = DiskState;
   if (isSync(old.repl)) return pdsk === Inconsistent || (pdsk === Outdated && node.new.disk === UpToDate);
-  return old.repl === Established && old.pdsk !== DUnknown && isStale(pdsk) && pdsk < old.pdsk;
+  return actsAsEstablished(old.repl) && old.pdsk !== DUnknown && isStale(pdsk) && pdsk < old.pdsk;
 }
 
 /** The peer sets bits for us for blocks that it takes from other nodes. If it has none, our bits alone show what differs. */

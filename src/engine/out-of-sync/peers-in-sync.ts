@@ -3,7 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
 import { currentUuidOf } from '../facts/data-trust';
-import { isConnected, isSync, peerSays } from '../facts/derived';
+import { actsAsEstablished, isConnected, isSync, peerSays } from '../facts/derived';
 import { hasOwnData } from '../facts/node-data';
 import { APP_WRITES, IntervalKind } from '../model/interval-set';
 import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
@@ -32,7 +32,7 @@ function isComparable(peerDevice: PeerDevice): boolean {
   // A peer with another disk state than ours may be getting writes that we are not.
   const isAsGood =
     now.pdsk === device.now.disk && (now.pdsk === DiskState.UpToDate || isOutdatedAlike(peerDevice));
-  return now.repl === ReplicationState.Established && isAsGood && !isElsewhere(peerDevice);
+  return actsAsEstablished(now.repl) && isAsGood && !isElsewhere(peerDevice);
 }
 const comparableOthers = (about: PeerDevice): PeerDevice[] =>
   about.device.peerDevices.filter((peer) => peer !== about && isComparable(peer));
@@ -127,7 +127,7 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
   const { device, bitmapSlot } = about;
   if (bitmapSlot < 0) return;
   if (isConnected(about.connection) && !about.connection.capabilities.knowsThirdNodes) return;
-  if (about.now.repl === ReplicationState.Established && isElsewhere(about)) return;
+  if (actsAsEstablished(about.now.repl) && isElsewhere(about)) return;
   const isBusy = isWrittenTo(device, sector, sectors);
   if (isBusy) postpone(about, extentOfSector(sector));
   if (hasBitsIn(about, sector, sectors)) return;

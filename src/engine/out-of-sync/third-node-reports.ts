@@ -6,7 +6,7 @@
  */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isSync, isSyncTarget, peerSays } from '../facts/derived';
+import { actsAsEstablished, isSync, isSyncTarget, peerSays } from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { sourceRunOf } from '../model/resync-run';
@@ -60,8 +60,7 @@ const isHalfSynced = (reporter: PeerDevice): boolean =>
 
 /** Until its disk has negotiated, the reporter does not say for which nodes it has out-of-sync bits. */
 const isAttaching = ({ now }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Established &&
-  (now.pdsk === DiskState.Negotiating || now.pdsk === DiskState.Consistent);
+  actsAsEstablished(now.repl) && (now.pdsk === DiskState.Negotiating || now.pdsk === DiskState.Consistent);
 
 /** We or the reporter may have writes that no peer has: the last before a crash as Primary, or those that failed without quorum. */
 const hasOwnWrites = (reporter: PeerDevice): boolean =>

@@ -12,6 +12,7 @@ import { startVerify } from '../data/verify/verify-run';
 import { setUnflushedOutOfSync } from '../data/writes/lost-peer-writes';
 import { currentUuidOf } from '../facts/data-trust';
 import {
+  actsAsEstablished,
   combinedDependency,
   hasAccessibleData,
   hasAttached,
@@ -140,7 +141,7 @@ const isDemotedOutdated = (node: DeviceChange, { peerDevice, link, new: now }: P
 const isInSync = (node: DeviceChange, peer: PeerDeviceChange, side: 'old' | 'new'): boolean =>
   node[side].disk === DiskState.UpToDate &&
   peer[side].pdsk === DiskState.UpToDate &&
-  peer[side].repl === Established;
+  actsAsEstablished(peer[side].repl);
 
 const resyncFinished = (peer: PeerDeviceChange): boolean =>
   isSyncTarget(peer.old.repl) && peer.new.repl === Established;

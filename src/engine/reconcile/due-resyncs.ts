@@ -11,7 +11,7 @@ import {
   isStale,
   mayReturnToUpToDate,
 } from '../facts/data-trust';
-import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import { actsAsEstablished, isInResync, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { whoLacksWrites } from '../facts/equal-uuids';
 import { missesOnePrimary } from '../facts/far-primaries';
 import { hasStableSource } from '../facts/stable-source';
@@ -64,7 +64,7 @@ export const dueResyncs = (device: Device): DueResync[] => [
 const isOneSided = (peer: PeerDevice): boolean =>
   (peer.now.repl === ReplicationState.SyncSource ||
     (peer.now.repl === ReplicationState.WFBitMapT && peer.session.peerBitmap.isAwaited)) &&
-  peer.session.lastReplState === ReplicationState.Established &&
+  actsAsEstablished(peer.session.lastReplState) &&
   peer.connection.options.protocol === 'C' &&
   peerSays(peer, OWN_UUID_FLAGS);
 
@@ -81,7 +81,7 @@ function dueByBits(peer: PeerDevice): DueResync[] {
 }
 
 const hasOurUuid = (peer: PeerDevice): boolean =>
-  peer.now.repl === ReplicationState.Established &&
+  actsAsEstablished(peer.now.repl) &&
   peer.connection.capabilities.resyncsEqualUuids &&
   reportsUuid(peer, currentUuidOf(peer.device));
 
@@ -157,7 +157,7 @@ function dueByDisks(device: Device): DueResync[] {
 
 /** No resync is running. A paused one does not count if we are its source, or its source is Inconsistent: both may wait for our disk. */
 const bringsNothing = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
-  repl <= ReplicationState.Established ||
+  !isInResync(repl) ||
   repl === ReplicationState.PausedSyncS ||
   (repl === ReplicationState.PausedSyncT && pdsk === Inconsistent);
 
@@ -169,7 +169,7 @@ const waitsForOurData = (peer: PeerDevice): boolean =>
   isDisklessPrimary(peer) && hasOurUuid(peer) && peer.connection.options.fencing === 'dont-care';
 
 const isSource = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
-  repl === ReplicationState.Established && pdsk === UpToDate;
+  actsAsEstablished(repl) && pdsk === UpToDate;
 
 const isStableSource = (node: DeviceChange, peer: PeerDeviceChange): boolean =>
   isSource(peer.peerDevice) &&

@@ -2,8 +2,9 @@
  * Makes disks UpToDate that are all Outdated but have every write. That happens when a diskless Primary outdates the disks that it leaves
  * and returns as a Secondary (power lost in a reload), or when two disks fail together, each storing Outdated as the other was UpToDate.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
+import { actsAsEstablished } from '../facts/derived';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
 import { sameUuid } from '../model/lineage';
 import { outOfSyncBits, superblockOf } from '../model/meta-data';
@@ -46,7 +47,7 @@ const remembersUuid = (peer: PeerDevice): boolean => !wantsBitmap(peer) && isRea
 
 function agrees(peer: PeerDevice): boolean {
   const { now, uuids, connection } = peer;
-  if (now.repl !== ReplicationState.Established || connection.now.peerRole !== Role.Secondary) return false;
+  if (!actsAsEstablished(now.repl) || connection.now.peerRole !== Role.Secondary) return false;
   if (wantsBitmap(peer))
     return now.pdsk === DiskState.Outdated && hasOurUuid(peer) && outOfSyncBits(peer) === 0;
   return uuids !== undefined && !isUnknownTo(peer.device, uuids.currentUuid);

@@ -1,8 +1,8 @@
 /** Brings one resource back after a restart of the daemon. Its users wait until its former state is restored, or cannot be. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { noteDroppedWrite } from '../data/writes/own-cache';
-import { isConnected, isOpenForWriting } from '../facts/derived';
+import { actsAsEstablished, isConnected, isOpenForWriting } from '../facts/derived';
 import { type Host } from '../host';
 import { type Connection, type Resource } from '../model/objects';
 import { nodesIn } from '../node-mask';
@@ -238,7 +238,7 @@ export class Resumption {
     return this.record.snapshot.connections.some(({ peerNodeId, peerDevices }) =>
       peerDevices.some(({ volume, info }) => {
         const now = resource.connectionTo(peerNodeId)?.peerDevice(volume)?.now;
-        const isBack = now?.pdsk === DiskState.UpToDate && now.repl === ReplicationState.Established;
+        const isBack = now?.pdsk === DiskState.UpToDate && actsAsEstablished(now.repl);
         return info.disk === DiskState.UpToDate && !isBack;
       }),
     );

@@ -11,7 +11,13 @@ import {
   mayReturnToUpToDate,
   diskStateFromMetadata,
 } from '../facts/data-trust';
-import { gainsPrimary, getsEstablished, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import {
+  actsAsEstablished,
+  gainsPrimary,
+  getsEstablished,
+  isOrBecomesSyncTarget,
+  peerSays,
+} from '../facts/derived';
 import { waitsForBitmapResync } from '../facts/equal-uuids';
 import { missesPrimary } from '../facts/far-primaries';
 import { reportedBitmapUuid } from '../facts/node-data';
@@ -45,7 +51,7 @@ export function upgradeFromOutdated(node: OpenDeviceChange, peer: OpenPeerDevice
   // The peer has called itself stable before this commit told both of us of a far Primary.
   if (connects && missesPrimary(node.device.resource)) return;
   if (
-    peer.new.repl === ReplicationState.Established &&
+    actsAsEstablished(peer.new.repl) &&
     node.new.disk === DiskState.Outdated &&
     peer.new.pdsk >= DiskState.Consistent &&
     peer.peerDevice.session.uuidsReceived &&
@@ -94,7 +100,7 @@ function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDevi
  * ruled that out, and would otherwise write without us under the same UUID.
  */
 export function upgradeBesidePrimary(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  if (node.new.disk !== DiskState.Consistent || peer.new.repl !== ReplicationState.Established) return;
+  if (node.new.disk !== DiskState.Consistent || !actsAsEstablished(peer.new.repl)) return;
   if (!gainsPrimary(peer.link) || peer.new.pdsk !== DiskState.UpToDate || !hasPeersCurrentUuid(node, peer))
     return;
   if (peer.peerDevice.connection.options.fencing === 'dont-care' || hasReconcileHold(node.device)) return;
@@ -174,7 +180,7 @@ export function distrustOlderPeer(node: OpenDeviceChange, peer: OpenPeerDeviceCh
 
 /** A disk that is not UpToDate counts as no disk, except during a resync with this peer, whose handshake has compared the UUIDs. */
 const reliesOnPeer = ({ new: { disk } }: OpenDeviceChange, peer: OpenPeerDeviceChange): boolean =>
-  isDetached(disk) || (isStale(disk) && peer.new.repl === ReplicationState.Established);
+  isDetached(disk) || (isStale(disk) && actsAsEstablished(peer.new.repl));
 
 /** The end of S21: clears the peer's GOT_STABLE flag once it has been acted on. */
 export function consumeGotStable(peer: OpenPeerDeviceChange, notes: TransactionNotes): void {

@@ -2,6 +2,7 @@
 import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import {
+  actsAsEstablished,
   gainsPrimary,
   getsEstablished,
   hasAccessibleData,
@@ -117,4 +118,4 @@ const addsDisk = (node: DeviceChange): boolean =>
 /** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would stay different. */
 const waitsForResync = ({ device, peers }: DeviceChange): boolean =>
   device.resource.options.onNoQuorum === 'suspend-io' &&
-  peers.some((peer) => goes(peer, 'repl', ReplicationState.Established, ReplicationState.WFBitMapS));
+  peers.some((peer) => actsAsEstablished(peer.old.repl) && peer.new.repl === ReplicationState.WFBitMapS);

@@ -1,7 +1,7 @@
 /** A resync that no handshake has decided on: `invalidate`, new storage, out-of-sync bits between two UpToDate disks. */
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { isConnected, isStartingSync } from '../facts/derived';
+import { actsAsEstablished, isConnected, isStartingSync } from '../facts/derived';
 import { changeWord } from '../model/change-words';
 import { type PeerDevice } from '../model/objects';
 import { type ChangeDone, type ClusterChange } from '../model/twopc-state';
@@ -31,7 +31,7 @@ export function agreeOnResync(
     bitmapClusterWide: true,
     word: () => changeWord({ conn: repl }),
     edit: (phase) => {
-      if (stillWanted !== undefined && peerDevice.next.repl !== ReplicationState.Established) return;
+      if (stillWanted !== undefined && !actsAsEstablished(peerDevice.next.repl)) return;
       if (phase !== 'prepare' || stillWanted?.() !== false) peerDevice.next.repl = repl;
     },
   };

@@ -2,7 +2,7 @@
 import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { currentUuidOf, isDetached, isTakenForUpToDate } from '../facts/data-trust';
-import { isStartingSync } from '../facts/derived';
+import { actsAsEstablished, isInResync, isStartingSync } from '../facts/derived';
 import { isAboutToLeaveBehind, needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { hasOwnData } from '../facts/node-data';
 import { openersInShort } from '../facts/opener-texts';
@@ -73,7 +73,7 @@ function waitsForResyncOfPeers(edit: RemoteTransaction): boolean {
 function isOfferOfOtherData({ packet, word }: RemoteTransaction, initiator: Connection): boolean {
   if (changedField(word, 'conn') !== ReplicationState.WFBitMapT) return false;
   const source = initiator.peerDevice(packet.volume);
-  if (source?.now.repl !== ReplicationState.Established || source.uuids === undefined) return false;
+  if (source?.uuids === undefined || !actsAsEstablished(source.now.repl)) return false;
   return hasOwnData(source.device) && !sameUuid(currentUuidOf(source.device), source.peerUuid);
 }
 
@@ -93,7 +93,7 @@ function isOfferOfOldData({ packet, word, resource }: RemoteTransaction, initiat
 function isOfferBeforeOurEnd({ affected, packet }: RemoteTransaction): boolean {
   const peer = affected?.peerDevice(packet.volume);
   const isResync = (changedField(packet, 'conn') ?? 0) > ReplicationState.Established;
-  return isResync && peer?.decision?.endedAs !== undefined && peer.now.repl > ReplicationState.Established;
+  return isResync && peer?.decision?.endedAs !== undefined && isInResync(peer.now.repl);
 }
 
 /** A node without good data of its own wants to be promoted, and has not been told yet that our disk is no longer UpToDate. */

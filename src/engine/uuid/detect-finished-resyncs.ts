@@ -3,7 +3,7 @@ import { ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isSetTo } from '../facts/data-trust';
-import { peerSays } from '../facts/derived';
+import { isInResync, peerSays } from '../facts/derived';
 import { resolvedCurrent } from '../facts/own-uuids';
 import { isOlder, sameUuid } from '../model/lineage';
 import {
@@ -96,8 +96,7 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
   let changed = false;
   for (const [node, slot] of otherNodeSlots(device)) {
     const other = device.peerDeviceOf(node);
-    if (other !== undefined && other !== peerDevice && other.now.repl > ReplicationState.Established)
-      continue;
+    if (other !== undefined && other !== peerDevice && isInResync(other.now.repl)) continue;
     // The peer is in sync with itself, although not every version reports that.
     const reported = node === peerDevice.peerNodeId ? 0n : uuids.bitmapUuids[node];
     if (reported !== 0n || slot.bitmapUuid === 0n) continue;

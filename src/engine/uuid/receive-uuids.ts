@@ -2,8 +2,8 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { currentUuidOf, hasNewerUuidThan, isSetTo } from '../facts/data-trust';
-import { hasDisk, hasPrimaryPeer, isStable, isSyncTarget, isVerify, weakNodes } from '../facts/derived';
+import { isSetTo } from '../facts/data-trust';
+import { actsAsEstablished, hasDisk, isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
 import { skippedUuids } from '../facts/unused-uuid';
@@ -25,7 +25,7 @@ import { noteExposedByPeer, notePeerUuids } from '../state/peer-reports';
 import { raiseDisk } from '../state/raise-disk';
 import { changeState } from '../state/transaction';
 import { detectFinishedResyncs } from './detect-finished-resyncs';
-import { outdate, receiveNewCurrent } from './receive-new-current';
+import { receiveNewCurrent } from './receive-new-current';
 import { setBitmapUuid, setCurrentUuid } from './stored-uuids';
 import { noteReportedUuid } from './unstored-uuid';
 import { noteUsed } from './unused-uuids';
@@ -75,7 +75,6 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   }
   if (hasExposedDataAgain(peerDevice)) trustPeerAgain(peerDevice);
   if (hasMovedOn) trustCaughtUpPeers(device);
-  if (isOvertakenInVerify(peerDevice)) outdate(device);
 
   notePeerHasNoBits(peerDevice);
 
@@ -85,7 +84,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   if (updated) logOwnUuids(peerDevice, 'receiver updated UUIDs to');
   host.notices.peerDeviceChanged(peerDevice);
   if (has(UUID_FLAG.NEW_DATAGEN)) abortResyncFromWeakNodes(device, received.nodeMask);
-  if (!leftBehind || peerDevice.now.repl !== ReplicationState.Established) return followUp(peerDevice, flags);
+  if (!leftBehind || !actsAsEstablished(peerDevice.now.repl)) return followUp(peerDevice, flags);
   sendUuids(peerDevice, UUID_FLAG.RESYNC);
   return 'resync-after-unstable';
 }
@@ -110,13 +109,6 @@ function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
 const isLeftBehind = ({ device }: PeerDevice, weak: NodeMask): boolean =>
   hasNode(weak, device.resource.nodeId) && device.now.disk >= DiskState.Outdated;
 
-/** The peer has followed a Primary that we do not reach. During a verify its offer of a resync is ignored, and we could be promoted. */
-function isOvertakenInVerify(peer: PeerDevice): boolean {
-  const { device, resource, now } = peer;
-  if (!isVerify(now.repl) || resource.isPrimary || hasPrimaryPeer(resource)) return false;
-  return hasNewerUuidThan(peer, currentUuidOf(device));
-}
-
 /** Records the node ids that the peer knows, ours included: those nodes may need a bitmap some day. */
 function learnNodes(device: Device, received: PeerUuids): void {
   for (const node of nodesIn(received.knownNodes)) {
@@ -138,7 +130,7 @@ const hasExposedDataAgain = (peer: PeerDevice): boolean =>
 /** We counted the peer as Outdated because another had a newer UUID (sanitize-disk.ts). It is unaware, so it sends no new state. */
 function hasCaughtUp(peer: PeerDevice): boolean {
   const { device, now, reportedDisk } = peer;
-  if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.Outdated) return false;
+  if (!actsAsEstablished(now.repl) || now.pdsk !== DiskState.Outdated) return false;
   if (reportedDisk !== DiskState.UpToDate) return false;
   return device.peerDevices.some(
     (other) => other.now.pdsk === DiskState.UpToDate && reportsUuid(peer, other.peerUuid),
@@ -164,7 +156,7 @@ function trustPeerAgain(peerDevice: PeerDevice): void {
 function notePeerHasNoBits(peerDevice: PeerDevice): void {
   const { now, uuids } = peerDevice;
   if (!peerDevice.data.tookOtherData || uuids?.dirtyBits !== 0) return;
-  if (now.repl !== ReplicationState.Established || now.pdsk !== DiskState.UpToDate) return;
+  if (!actsAsEstablished(now.repl) || now.pdsk !== DiskState.UpToDate) return;
   notePeersBits(peerDevice);
   announceNeighbour(peerDevice);
 }
@@ -228,8 +220,7 @@ function followUp(peerDevice: PeerDevice, flags: bigint): AfterUuids {
   if ((flags & UUID_FLAG.RESYNC) !== 0n) {
     return (flags & UUID_FLAG.DISKLESS_PRIMARY) !== 0n ? 'resync-diskless-primary' : 'resync-after-unstable';
   }
-  if ((flags & UUID_FLAG.GOT_STABLE) === 0n || peerDevice.now.repl !== ReplicationState.Established)
-    return 'nothing';
+  if ((flags & UUID_FLAG.GOT_STABLE) === 0n || !actsAsEstablished(peerDevice.now.repl)) return 'nothing';
   // An attaching disk will be compared anyway, and one side must not decide on a resync alone.
   if (device.now.disk < DiskState.Inconsistent) return 'nothing';
   // An unstable node declines, unless the offer comes from the Primary: that one makes us unstable, and has the data we need.

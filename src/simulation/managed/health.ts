@@ -9,5 +9,11 @@ export function complaints(cluster: ManagedCluster): string[] {
     ...(pending > 0 ? [`a command hangs on ${letter}`] : []),
   ]);
   const service = nodes.some(({ application }) => application.isServing) ? [] : ['nobody serves'];
-  return complaintsAbout(cluster, [...hanging, ...service]);
+  const all = complaintsAbout(cluster, [...hanging, ...service]);
+  // A slow verify may go on, but must hold up nothing else.
+  return cluster.throttle === undefined ? all : all.filter((text) => !text.includes('stays Verify'));
 }
+
+export const hasThrottledResync = (cluster: ManagedCluster): boolean =>
+  cluster.throttle !== undefined &&
+  complaintsAbout(cluster).some((text) => text.includes('stays SyncTarget'));

@@ -7,7 +7,7 @@ import { awaitLine, perform } from '../history/steps';
 import { type Delivery } from '../world/event-queue';
 import { packetCommands } from '../world/packet-lines';
 import { compareDisks } from '../checker/compare-disks';
-import { complaints } from './health';
+import { complaints, hasThrottledResync } from './health';
 import { hangTimeout, type Layout } from '../cluster/layout';
 import { ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -119,11 +119,12 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
   // The first request to a disk that hangs may come only now.
   if (nudge(cluster) || hasHangingDisk(cluster)) runUntilQuiet(cluster);
   cluster.availability.settled();
-  if (possibleRepairs(cluster).length > 0) return;
-  for (let round = 0; round < 2 && complaints(cluster).length > 0; round++) {
+  if (possibleRepairs(cluster).some(({ verb }) => verb !== 'unthrottle')) return;
+  for (let round = 0; round < 2 && !hasThrottledResync(cluster) && complaints(cluster).length > 0; round++) {
     nudge(cluster);
     runUntilQuiet(cluster);
   }
+  if (hasThrottledResync(cluster)) return;
   const wrong = complaints(cluster);
   if (wrong.length > 0) return cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
   compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text));

@@ -1,7 +1,7 @@
 /** on-congestion: when a link cannot keep up with the writer, the node goes Ahead or disconnects (engine.md 10.9). */
 import { StateCode } from '../../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
-import { isConnected, isSyncSource, isVerify, shouldReplicate } from '../../facts/derived';
+import { actsAsEstablished, isConnected, isSyncSource, shouldReplicate } from '../../facts/derived';
 import { isQueueFull } from '../../facts/may-write';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
@@ -61,7 +61,7 @@ function mayGoAhead(peerDevice: PeerDevice): boolean {
   const { repl } = peerDevice.now;
   if (!hasOwnCopy(peerDevice) || peerDevice.bitmapSlot < 0) return false;
   if (repl === ReplicationState.SyncSource) return !isAboutToFinish(peerDevice);
-  return repl === ReplicationState.Established || isSyncSource(repl) || isVerify(repl);
+  return actsAsEstablished(repl) || isSyncSource(repl);
 }
 
 /** All blocks that the target lacks are in flight. One more round trip makes its disk consistent, so going Ahead waits for that. */

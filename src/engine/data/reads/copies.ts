@@ -2,10 +2,10 @@
  * Reads each disk's copy of a range, for the repair of read errors and for the scrub. Nothing is locked: a `RangeWatch` tells afterwards
  * where the copies should have been equal.
  */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { currentUuidOf } from '../../facts/data-trust';
-import { isSyncSource, isVerify } from '../../facts/derived';
+import { actsAsEstablished, isSyncSource } from '../../facts/derived';
 import { differingBlocks } from '../../facts/verify-choice';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { sameUuid } from '../../model/lineage';
@@ -30,9 +30,7 @@ export const upToDateBacking = ({ now, backing }: Device): BackingDevice | undef
   now.disk === DiskState.UpToDate ? backing : undefined;
 
 export const upToDatePeers = ({ peerDevices }: Device): PeerDevice[] =>
-  peerDevices
-    .filter(isConnectedUpToDate)
-    .filter(({ now }) => now.repl === ReplicationState.Established || isVerify(now.repl));
+  peerDevices.filter(isConnectedUpToDate).filter(({ now }) => actsAsEstablished(now.repl));
 
 /** Our sync target has a valid copy of the range: it is in sync there, or the bits come only from its crash as Primary. */
 function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolean {

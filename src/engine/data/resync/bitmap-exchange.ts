@@ -9,7 +9,7 @@ import {
   type BitmapStatistics,
 } from '../../../wire/bitmap-transfer';
 import { currentUuidOf } from '../../facts/data-trust';
-import { isConnected } from '../../facts/derived';
+import { actsAsEstablished, isConnected } from '../../facts/derived';
 import { reportsUuid } from '../../model/lineage';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
@@ -110,7 +110,7 @@ function received(peerDevice: PeerDevice): void {
   } else {
     const state = replicationStateName(now.repl);
     logLine(peerDevice, 'info', `unexpected repl_state (${state}) in receive_bitmap`);
-    if (now.repl === ReplicationState.Established) compareAgainIfItWaits(peerDevice);
+    if (actsAsEstablished(now.repl)) compareAgainIfItWaits(peerDevice);
     // A kernel module leaves Ahead this way, too.
     if (now.repl === ReplicationState.Behind) reconnect(peerDevice.connection);
   }
@@ -128,7 +128,7 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { life } = connection.io;
   resource.after(PATIENCE_MILLISECONDS, () => {
     const waits = peerDevice.session.lastReplState === ReplicationState.WFBitMapS;
-    if (!waits || life !== connection.io.life || peerDevice.now.repl !== ReplicationState.Established) return;
+    if (!waits || life !== connection.io.life || !actsAsEstablished(peerDevice.now.repl)) return;
     reconnectBecause(peerDevice, 'The peer waits for our bitmap in vain');
   });
 }

@@ -1,5 +1,6 @@
 /** The device has grown: the new storage is resynced from one node to the others (engine.md 9.9). */
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { actsAsEstablished } from '../../facts/derived';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { type DeviceChange, type PeerDeviceChange } from '../../model/state-change';
@@ -17,7 +18,7 @@ function leads({ device, connection, resource, now }: PeerDevice): boolean {
   // A DRBD 8.4 peer never requests this resync.
   return connection.capabilities.speaks84 || resource.nodeId < connection.peerNodeId;
 }
-const isIdle = ({ now }: PeerDevice): boolean => now.repl === ReplicationState.Established;
+const isIdle = ({ now }: PeerDevice): boolean => actsAsEstablished(now.repl);
 
 /**
  * Resyncs an area that the device gained with an attach; the diskful Primary is the source. The peer may already have the new size and see
@@ -61,8 +62,7 @@ export function resyncAfterNegotiation(peerDevice: PeerDevice, isWanted: boolean
 /** After every change of state. */
 export function syncPostponedStorage(node: DeviceChange, peer: PeerDeviceChange): void {
   const { peerDevice } = peer;
-  const { Established } = ReplicationState;
-  if (peer.new.repl < Established) return;
+  if (peer.new.repl < ReplicationState.Established) return;
   if (
     peerDevice.resyncAfterNegotiation &&
     node.new.disk > DiskState.Negotiating &&
@@ -70,10 +70,10 @@ export function syncPostponedStorage(node: DeviceChange, peer: PeerDeviceChange)
   ) {
     peerDevice.resyncAfterNegotiation = false;
     // A running resync includes the new blocks.
-    if (peer.new.repl === Established) resyncGrownArea(peerDevice);
+    if (actsAsEstablished(peer.new.repl)) resyncGrownArea(peerDevice);
   }
   if (peerDevice.session.newStorageAtConnect) {
     peerDevice.session.newStorageAtConnect = false;
-    if (peer.new.repl === Established) syncNewStorage(peerDevice);
+    if (actsAsEstablished(peer.new.repl)) syncNewStorage(peerDevice);
   }
 }

@@ -1,8 +1,8 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../control/contract/states';
 import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
-import { isOrBecomesSyncSource, isSyncTarget } from '../../facts/derived';
+import { actsAsEstablished, isOrBecomesSyncSource, isSyncTarget } from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
 import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
@@ -129,9 +129,7 @@ export function receiveBarrier(connection: Connection, barrier: number): void {
 }
 
 const differsFromGoodDisk = (peer: PeerDevice): boolean =>
-  peer.now.repl === ReplicationState.Established &&
-  peer.now.pdsk >= DiskState.Outdated &&
-  outOfSyncBits(peer) > 0;
+  actsAsEstablished(peer.now.repl) && peer.now.pdsk >= DiskState.Outdated && outOfSyncBits(peer) > 0;
 
 /** P_PEER_ACK: `mask` names the nodes that have all writes up to `dagtag`. False: there is no such write. */
 export function peerAckArrived(connection: Connection, mask: number, dagtag: number): boolean {

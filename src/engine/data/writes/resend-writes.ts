@@ -1,6 +1,7 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState } from '../../../control/contract/states';
 import { isDetached, isStale } from '../../facts/data-trust';
+import { actsAsEstablished } from '../../facts/derived';
 import { ceases } from '../../facts/transitions';
 import { hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
@@ -80,7 +81,4 @@ const holdsOtherData = ({ device, now, uuids }: PeerDevice): boolean =>
  * it clears these bits: a resync would make the peer Inconsistent needlessly.
  */
 const clearsBits = ({ device, now, peerBits }: PeerDevice, request: WriteRequest): boolean =>
-  peerBits > 0 &&
-  now.repl === ReplicationState.Established &&
-  isOnOurDisk(request) &&
-  request.backing === device.backing;
+  peerBits > 0 && actsAsEstablished(now.repl) && isOnOurDisk(request) && request.backing === device.backing;

@@ -1,6 +1,6 @@
 /** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
 import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
-import { isBitmapExchange, isSuspended, isSyncTarget } from '../../facts/derived';
+import { isBitmapExchange, isInResync, isSuspended, isSyncTarget } from '../../facts/derived';
 import { becomes } from '../../facts/transitions';
 import { isBlocked } from '../../facts/may-write';
 import { type Device, type PeerDevice } from '../../model/objects';
@@ -62,7 +62,7 @@ function settleRetainedWrites(change: StateChange, { connection, old, new: now }
 }
 /** A resync gives the peer the writes. Not if it is the source: it never had them, and our disk may have lost them, so they are resent. */
 const getsByResync = (repl: ReplicationState): boolean =>
-  repl > ReplicationState.Established && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);
+  isInResync(repl) && repl !== ReplicationState.WFBitMapT && !isSyncTarget(repl);
 
 /** Retries the waiting requests, after the retained writes that the application has seen complete. */
 function goOn(device: Device): void {

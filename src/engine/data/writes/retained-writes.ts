@@ -2,8 +2,8 @@
  * While I/O is suspended, a Primary retains the writes that a lost peer has not made durable, to resend them when it returns (engine.md
  * 10.6). If they must not be resent or would block a resync, they leave the transfer log early, and restart when I/O resumes.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
-import { isConnected, isSync } from '../../facts/derived';
+import { DiskState } from '../../../control/contract/states';
+import { actsAsEstablished, isConnected, isSync } from '../../facts/derived';
 import { type Connection, type Resource } from '../../model/objects';
 import { completionWithheld } from './complete-write';
 import { loseRequests, writeAgain } from './lost-peer-writes';
@@ -24,7 +24,7 @@ const holdUpResync = ({ now, requiresCopies, devices }: Resource): boolean =>
       hasData &&
       peerDevices.some(
         ({ now: { repl, pdsk } }) =>
-          isSync(repl) || (repl === ReplicationState.Established && pdsk === DiskState.Inconsistent),
+          isSync(repl) || (actsAsEstablished(repl) && pdsk === DiskState.Inconsistent),
       ),
   );
 
