@@ -7,7 +7,7 @@ import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
 import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
-import { isInDoubt } from '../facts/data-trust';
+import { hasNewerUuidThan, isInDoubt } from '../facts/data-trust';
 import {
   authoritativeNodes,
   combinedDependency,
@@ -165,10 +165,12 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
  * The former UUID that a connected third node still reports after it missed our current one; otherwise 0. Other peers would treat that node
  * as in sync, and give it a full sync later. An UpToDate node is left out: it is about to confirm.
  */
-function uuidKeptBy({ now, known }: PeerDevice, superblock: Superblock09): bigint {
-  const { uuid } = known.reportedUuid;
-  const isBehind = now.pdsk < DiskState.UpToDate && relationTo(lineageOf(superblock), uuid) === 'former';
-  return hasDisk(now) && isBehind ? uuid : 0n;
+function uuidKeptBy(third: PeerDevice, superblock: Superblock09): bigint {
+  const { uuid } = third.known.reportedUuid;
+  const isBehind =
+    third.now.pdsk < DiskState.UpToDate && relationTo(lineageOf(superblock), uuid) === 'former';
+  // Our history also has the UUIDs that we have taken back, which are later than our current one.
+  return hasDisk(third.now) && isBehind && !hasNewerUuidThan(third, superblock.currentUuid) ? uuid : 0n;
 }
 
 function bitmapUuids(peerDevice: PeerDevice, superblock: Superblock09): Map<number, bigint> {

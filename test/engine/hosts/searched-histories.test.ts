@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'three-disks-io-error',
+    'luck 13370; load seed=308 writers=8 burst=40 flushes=0.03 zeros=0.2 reads=0.1; lag a c 0.14 data,; slow-disk b 2.7,; lag b a 0.15 control,; slow-disk c 3.8,; lag c a 1.9 data,; wait, 2.2 ms; replace c, until disk-operation 9; pull a, until disk-operation 3; wait, 0.96 ms; mend a,; wait, until disk-operation 16; crash b,; pull a, until disk-operation 3; mend a,; wait, 2.6 ms; reload a, until disk-operation 4; wait, until change 13; mend a',
+  ],
+  [
     'three-disks',
     'manager b; lag b c 4.5 data,; pull b, until disk-operation 4; wait, 0.91 ms; crash a, 0.4 ms; mend b',
   ],
