@@ -88,8 +88,10 @@ export function isUnknownTo(device: Device, uuid: bigint): boolean {
 
 /** A reconciliation after a lost Primary is not settled yet (engine.md 5.13). */
 export const hasReconcileHold = ({ peerDevices, resource }: Device): boolean =>
-  peerDevices.some((peer) => peer.reconciliation !== undefined) ||
-  resource.connections.some((connection) => connection.lostPrimary?.stage === 'untold');
+  peerDevices.some((peer) => peer.reconciliation !== undefined) || awaitsLastWrites(resource);
+/** The last writes of a lost Primary may still be on their way to our disk. */
+export const awaitsLastWrites = ({ connections }: Resource): boolean =>
+  connections.some(({ lostPrimary }) => lostPrimary?.stage === 'untold');
 
 function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlags: number): boolean {
   const pdsk = peer ? peer[side].pdsk : DiskState.DUnknown;

@@ -5,6 +5,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import {
+  awaitsLastWrites,
   currentUuidOf,
   hasNewerUuidThan,
   hasReconcileHold,
@@ -140,9 +141,11 @@ function dueByDisks(device: Device): DueResync[] {
   const due = (kind: DueResync['kind'], peer: PeerDevice | undefined, patience: number): DueResync[] =>
     peer === undefined ? [] : [{ peer, kind, patience }];
   if (disk === Inconsistent) return due('find-source', sources[0], PATIENCE);
-  const unlessHeld = (patience: number): number => (hasReconcileHold(device) ? Infinity : patience);
-  const patience = unlessHeld(PATIENCE_OF_CONSISTENT);
   const ahead = sources.find((source) => hasNewerUuidThan(source, currentUuidOf(device)));
+  // A peer that has not lost that Primary reports no position. If it has a later UUID, none is needed.
+  const held = ahead === undefined || awaitsLastWrites(device.resource) ? Infinity : PATIENCE_OF_CONSISTENT;
+  const unlessHeld = (patience: number): number => (hasReconcileHold(device) ? held : patience);
+  const patience = unlessHeld(PATIENCE_OF_CONSISTENT);
   const { isPrimary } = device.resource;
   if (ahead !== undefined) {
     const soon = unlessHeld(PATIENCE_WITHOUT_OFFER);
