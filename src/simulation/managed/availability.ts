@@ -22,10 +22,11 @@ interface Support {
   cause: 'operations' | 'fault' | 'crash of the Primary';
 }
 
-const DISCONNECTS = ['crash', 'freeze', 'reset', 'half-reset', 'hang'];
+const ENDS_LINK = ['reset', 'half-reset', 'disconnect', 'force-disconnect'];
+const DISCONNECTS = ['crash', 'freeze', 'hang', ...ENDS_LINK];
 const LEAVES = ['down', 'reload', 'crash', 'remove'];
 
-const subsetsOf = <T>([first, ...rest]: readonly T[]): T[][] =>
+export const subsetsOf = <T>([first, ...rest]: readonly T[]): T[][] =>
   first === undefined ? [[]] : subsetsOf(rest).flatMap((subset) => [subset, [first, ...subset]]);
 
 /** What `quorum-minimum-redundancy` asks for among these nodes. */
@@ -96,10 +97,13 @@ export class Availability {
     if (support === undefined) return;
     const isPrimary = node === support.primary;
     if (step.verb === 'crash' && isPrimary) support.cause = 'crash of the Primary';
-    else if (support.cause === 'operations' && (isFault(step) || step.verb === 'crash'))
+    else if (
+      support.cause === 'operations' &&
+      (isFault(step) || ['crash', 'force-disconnect'].includes(step.verb))
+    )
       support.cause = 'fault';
     if (LEAVES.includes(step.verb) && !isPrimary) support.nodes = support.nodes.filter((one) => one !== node);
-    if (['reset', 'half-reset'].includes(step.verb))
+    if (ENDS_LINK.includes(step.verb))
       support.links = support.links.filter(
         (link) => !link.every(({ letter }) => step.words.includes(letter)),
       );

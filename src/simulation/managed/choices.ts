@@ -14,17 +14,12 @@ const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break
   'reset',
   'half-reset',
 );
-const REPAIRS = [
-  'mend-fencing',
-  'heal',
-  'mend',
-  'up',
-  'attach',
-  'add',
-  'thaw',
-  'busy',
+const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw', 'busy'].concat(
   'start-service',
-].concat('unthrottle');
+  'unthrottle',
+  'connect',
+  'resume-sync',
+);
 
 export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
 export const isRepair = ({ verb }: Step): boolean => REPAIRS.includes(verb);
@@ -74,6 +69,11 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
     ...stepsFor('mend', nodes, ({ hasBadDisk }) => hasBadDisk),
     ...stepsFor('up', nodes, ({ alive, absence }) => !alive && absence !== 'removed'),
     ...stepsFor('attach', nodes, ({ absence }) => absence === 'detached'),
+    ...nodes.flatMap((node) =>
+      Object.entries(node.toUndo).flatMap(([verb, peers]) =>
+        [...peers].map((peer) => stepOf(verb, node, peer)),
+      ),
+    ),
     ...stepsFor('add', nodes, canBeAdded),
     ...(cluster.manager.isStopped ? [stepOf('start-service')] : []),
     ...(cluster.isIdle ? [stepOf('busy')] : []),

@@ -9,7 +9,7 @@ export type FindingKind =
   /** What is stored would let further faults lose a write (stored-invariants.ts), or leave disks different. */
   | 'broken-invariant'
   | 'split-brain'
-  /** All faults are over, and the cluster is not healthy. */
+  /** All faults are over, and the cluster is not healthy; or some last, and the rest does not take over (fail-over.ts). */
   | 'needs-operator'
   | 'full-sync'
   /** The application stops although it need not (availability.ts). */

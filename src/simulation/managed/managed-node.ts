@@ -18,6 +18,8 @@ export class ManagedNode extends Node {
   application: ManagedApplication = new ManagedApplication(this);
   /** What the operator has taken away, and has not brought back yet. */
   absence: 'detached' | 'removed' | undefined;
+  /** The peers that the operator has disconnected, or whose resync it has paused, by the command that undoes that. */
+  readonly toUndo = { connect: new Set<ManagedNode>(), 'resume-sync': new Set<ManagedNode>() };
   /** It was invalidated or is new, and the cluster has not been healthy since. */
   needsFullSync = false;
   /** Its daemon, its disk or one of its links was gone, and the cluster has not been healthy since. */

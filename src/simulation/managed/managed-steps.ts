@@ -2,13 +2,16 @@
 import { type ControlRequest } from '../../control/contract/requests';
 import { isDone } from '../cluster/node';
 import {
+  connectRequest,
   detachRequest,
   disconnectRequest,
   downRequest,
+  peerDeviceRequest,
   resourceOptionsRequest,
   toPeer,
 } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
+import { type Arguments } from '../history/arguments';
 import { commonSteps, onHost, type Steps } from '../history/steps';
 import { canBeAdded, canReplaceDisk } from './choices';
 import { type ManagedCluster } from './managed-cluster';
@@ -76,15 +79,33 @@ function replace(node: ManagedNode): void {
   else attachNew();
 }
 
-/** A node that is busy or frozen gets the rate later, and one that is down when it starts. */
-function applyRate(node: ManagedNode): void {
-  if (node.canCrash) node.runAll(node.forAllVolumes(node.peers.map((peer) => node.rateRequest(peer))));
-  else if (node.alive) node.later(500, () => applyRate(node));
+/** A node that is busy, frozen or restarting gets these requests later. */
+function askWhenIdle(node: ManagedNode, requests: () => ControlRequest[]): void {
+  if (node.canCrash) node.runAll(node.forAllVolumes(requests()));
+  else node.cluster.world.later(500, () => askWhenIdle(node, requests));
 }
+
+type Undo = keyof ManagedNode['toUndo'];
+type RequestFor = (peer: ManagedNode) => ControlRequest;
+
+const askUntil =
+  (undo: Undo, request: RequestFor) => (node: ManagedNode, args: Arguments<ManagedCluster>) => {
+    const peer = args.host();
+    // drbdd takes commands while it resumes.
+    if (!node.canCrash) return false;
+    node.toUndo[undo].add(peer);
+    return node.ask(request(peer));
+  };
+
+const undoBy = (undo: Undo, request: RequestFor) => (node: ManagedNode, args: Arguments<ManagedCluster>) => {
+  const peer = args.host();
+  node.toUndo[undo].delete(peer);
+  askWhenIdle(node, () => [request(peer)]);
+};
 
 function setThrottle(cluster: ManagedCluster, rate?: number): void {
   cluster.throttle = rate;
-  cluster.nodes.forEach(applyRate);
+  for (const node of cluster.nodes) askWhenIdle(node, () => node.peers.map((peer) => node.rateRequest(peer)));
 }
 
 const ifIdle = (operation: (node: ManagedNode) => void) => (node: ManagedNode) =>
@@ -95,8 +116,11 @@ export const managedSteps: Steps<ManagedCluster> = {
   ...onHost<ManagedCluster>({
     reload: ifIdle(reload),
     crash,
-    // drbdd takes commands while it resumes.
-    disconnect: (node, args) => node.canCrash && node.ask(disconnectRequest(args.host())),
+    disconnect: askUntil('connect', disconnectRequest),
+    'force-disconnect': askUntil('connect', (peer) => disconnectRequest(peer, true)),
+    connect: undoBy('connect', connectRequest),
+    'pause-sync': askUntil('resume-sync', (peer) => peerDeviceRequest('pause-sync', peer)),
+    'resume-sync': undoBy('resume-sync', (peer) => peerDeviceRequest('resume-sync', peer)),
     'del-peer': (node, args) =>
       node.canCrash && node.ask({ command: 'del-peer', ...toPeer(args.host()), force: false }),
     'forget-peer': (node, args) =>

@@ -7,6 +7,7 @@ import { awaitLine, perform } from '../history/steps';
 import { type Delivery } from '../world/event-queue';
 import { packetCommands } from '../world/packet-lines';
 import { compareDisks } from '../checker/compare-disks';
+import { stalledFailOver } from './fail-over';
 import { complaints, hasThrottledResync } from './health';
 import { hangTimeout, type Layout } from '../cluster/layout';
 import { ManagedCluster } from './managed-cluster';
@@ -119,14 +120,16 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
   // The first request to a disk that hangs may come only now.
   if (nudge(cluster) || hasHangingDisk(cluster)) runUntilQuiet(cluster);
   cluster.availability.settled();
-  if (possibleRepairs(cluster).some(({ verb }) => verb !== 'unthrottle')) return;
-  for (let round = 0; round < 2 && !hasThrottledResync(cluster) && complaints(cluster).length > 0; round++) {
+  const isRepaired = (): boolean =>
+    possibleRepairs(cluster).every(({ verb }) => verb === 'unthrottle') && !hasThrottledResync(cluster);
+  const whatIsWrong = (): string =>
+    isRepaired() ? complaints(cluster).slice(0, 4).join(', ') : (stalledFailOver(cluster) ?? '');
+  for (let round = 0; round < 2 && whatIsWrong() !== ''; round++) {
     nudge(cluster);
     runUntilQuiet(cluster);
   }
-  if (hasThrottledResync(cluster)) return;
-  const wrong = complaints(cluster);
-  if (wrong.length > 0) return cluster.report('needs-operator', wrong.slice(0, 4).join(', '));
+  if (whatIsWrong() !== '') return cluster.report('needs-operator', whatIsWrong());
+  if (!isRepaired()) return;
   compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text));
   for (const node of cluster.nodes) node.needsFullSync = node.wasAway = false;
 }

@@ -82,6 +82,9 @@ class Drawing {
 
   begin(): void {
     for (const node of this.cluster.nodes) this.drawSpeeds(node, node.peers);
+    if (this.style !== 'plain' && this.random.chance(0.1))
+      for (const { letter } of this.cluster.nodes)
+        this.line(`slow-helpers ${letter} ${this.between(5, 3000)},`);
     if (this.style !== 'plain' && this.random.chance(THROTTLED)) this.throttle();
     if (this.random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
   }

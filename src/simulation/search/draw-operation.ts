@@ -8,7 +8,8 @@ import { type RandomStream } from '../world/random-stream';
 
 /** Those that take a node or a disk away come twice. */
 const LEAVING = ['reload', 'crash', 'down', 'detach', 'replace', 'invalidate-remote'];
-export const OPERATIONS = [...LEAVING, ...LEAVING].concat([
+const ON_PEERS = ['disconnect', 'force-disconnect', 'pause-sync'];
+export const OPERATIONS = [...LEAVING, ...LEAVING, ...ON_PEERS].concat([
   'adjust',
   'invalidate',
   'verify',
@@ -23,6 +24,9 @@ function allOperations(cluster: ManagedCluster): string[] {
     ...possibleOperations(cluster).map(printStep),
     ...idle.filter(({ diskIsUpToDate }) => diskIsUpToDate).map(({ letter }) => `resize ${letter}`),
     ...idle.filter(canReplaceDisk).map(({ letter }) => `replace ${letter}`),
+    ...ON_PEERS.flatMap((verb) =>
+      idle.flatMap((node) => node.peers.map((peer) => `${verb} ${node.letter} ${peer.letter}`)),
+    ),
     ...idle.flatMap((node) =>
       node.peers
         .filter((peer) => canReplace(node, peer))

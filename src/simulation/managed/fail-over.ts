@@ -1,0 +1,37 @@
+/** While faults last, the disks that are left have to resync each other and take over. */
+import { ReplicationState } from '../../control/contract/states';
+import { subsetsOf } from './availability';
+import { hasThrottledResync } from './health';
+import { type ManagedCluster } from './managed-cluster';
+import { type ManagedNode } from './managed-node';
+
+const isWell = ({ alive, machine, hasBadDisk, absence }: ManagedNode): boolean =>
+  alive && !machine.isFrozen && !hasBadDisk && absence === undefined;
+
+const reaches = (one: ManagedNode, two: ManagedNode): boolean =>
+  one === two ||
+  (!one.cluster.isCut(one, two) && (one.viewOf(two)?.repl ?? 0) >= ReplicationState.Established);
+
+/** Its disk hangs, or the operator has disconnected it, paused its resync or suspended its I/O. */
+const holdsUpOthers = ({ toUndo, disks, device }: ManagedNode): boolean =>
+  device?.resource.now.suspUser === true ||
+  toUndo.connect.size + toUndo['resume-sync'].size > 0 ||
+  disks.some(({ medium }) => medium.hanging !== undefined);
+
+/** A majority of the disks is well and connected, and one is UpToDate, yet another is not, or nobody serves. */
+export function stalledFailOver(cluster: ManagedCluster): string | undefined {
+  const { nodes, nodesWithDisks, layout, manager } = cluster;
+  if (layout.promisesAvailability !== true || manager.isStopped) return undefined;
+  if (nodes.some(holdsUpOthers) || hasThrottledResync(cluster)) return undefined;
+  const isServed = nodes.some(({ application }) => application.isServing);
+  // Disks that hear of a Primary and have no link to it are Outdated by design.
+  const primaries = nodes.filter((node) => node.isPrimary && node.peers.some((peer) => reaches(peer, node)));
+  const stalled = subsetsOf(nodesWithDisks.filter(isWell)).find(
+    (group) =>
+      2 * group.length > nodesWithDisks.length &&
+      group.some((node) => node.diskIsUpToDate) &&
+      !(isServed && group.every((node) => node.diskIsUpToDate)) &&
+      group.every((one) => [...group, ...primaries].every((two) => reaches(one, two))),
+  );
+  return stalled && `a majority does not take over: ${stalled.map((node) => node.describe()).join('; ')}`;
+}
