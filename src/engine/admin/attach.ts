@@ -4,6 +4,7 @@ import { type ControlReply } from '../../control/contract/requests';
 import { DiskState, diskStateName } from '../../control/contract/states';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { handleDiskError } from '../data/disk/disk-errors';
 import { type AttachOrder, openBackingFor, trySuspendActivityLog } from '../data/disk/attach-disk';
 import { resyncAfterNegotiation } from '../data/resync/new-storage';
 import { drainWrites } from '../data/writes/drain-writes';
@@ -280,7 +281,9 @@ function negotiate(device: Device, backing: BackingDevice, answer: Answer): void
           : infoTexts[0];
       return abandon(device, backing, refuseWith({ code, info }), answer);
     }
-    if (wasPrimary) reviewCrash(device, backing);
+    // An error while the disk was Attaching has changed no state.
+    if (backing.hasLostCache) handleDiskError(device, 'drbd_adm_attach', 'meta-data');
+    else if (wasPrimary) reviewCrash(device, backing);
     whenNegotiated(device, answer);
   });
 }
