@@ -40,9 +40,14 @@ export function brokenBy(
   const broken = (): string | undefined => {
     // An unflushed write may be lost with the caches that had it.
     if (!disks.some(({ hasWrite }) => hasWrite)) return isFlushed ? 'is on no stable storage' : undefined;
+    // The same if only a sync target still has it. The disk that has acknowledged it must have the newer UUID all the same.
+    const isLost = !isFlushed && !disks.some((disk) => disk.hasWrite && saysUpToDate(disk));
+    const asAcknowledged = disks.map((disk) =>
+      isLost && excused.includes(disk.node) ? { ...disk, hasWrite: true } : disk,
+    );
     for (const behind of lacking) {
       const wrong =
-        takenForCurrent(primary, behind, disks, isFlushed ? volumeOf(write) : undefined) ??
+        takenForCurrent(primary, behind, asAcknowledged, isFlushed ? volumeOf(write) : undefined) ??
         uncovered(behind, disks, write, when);
       if (wrong !== undefined) return `${behind.node.letter} lacks it, and ${wrong}`;
     }

@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'four-disks-client-linstor',
+    'load writers=2 flushes=0.03; lag a e 60 data,; slow-disk b 1.8,; lag c e 34,; lag d b 11 data,; lag d e 39 data,; lag e b 5.8 data,; refuse-writes c,; refuse-writes d, until change 1; wait, 47 ms; refuse-writes b, until change 6; wait, 30 ms; mend d,; wait, until change 12; wait, 2.6 ms; mend c,; wait, until disk-operation 2; mend b,; wait, until disk-operation 10; refuse-writes a',
+  ],
+  [
     'three-disks-io-error',
     'luck 13370; load seed=308 writers=8 burst=40 flushes=0.03 zeros=0.2 reads=0.1; lag a c 0.14 data,; slow-disk b 2.7,; lag b a 0.15 control,; slow-disk c 3.8,; lag c a 1.9 data,; wait, 2.2 ms; replace c, until disk-operation 9; pull a, until disk-operation 3; wait, 0.96 ms; mend a,; wait, until disk-operation 16; crash b,; pull a, until disk-operation 3; mend a,; wait, 2.6 ms; reload a, until disk-operation 4; wait, until change 13; mend a',
   ],
