@@ -83,6 +83,22 @@ async function play(lab: DeviceLab, steps: string, goesOn: () => Promise<void>):
   }
 }
 
+/** With the resource file that the release's own `udrbd init` writes. */
+async function withThreeNodes(
+  release: string,
+  third: string,
+  use: (lab: DeviceLab) => Promise<void>,
+): Promise<void> {
+  const PROGRAMS = await programsOf(release);
+  const nodes = `--node alpha=127.0.0.1 --node beta=127.0.0.2 ${third} gamma=127.0.0.3`;
+  await inFolder(
+    `rm -f r0.res; "$1/udrbd" init r0 ${nodes} --disk /r0.img --size 1G --output r0.res`,
+    PROGRAMS,
+  );
+  await inFolder(`sed -i '1i global { }' r0.res`);
+  await DeviceLab.run(`--config ${folder}/r0.res --size 64M`, use, { PROGRAMS, NEW: bin });
+}
+
 // 80f28fd7 refuses the reload of a diskless node that is in use.
 const LAYOUTS = [
   ['three disks', '--node', 'alpha', '+beta -gamma +alpha -gamma +gamma'],
@@ -93,13 +109,6 @@ const LAYOUTS = [
 onMachine.each(RELOADABLE.flatMap((release) => LAYOUTS.map((layout) => [release, ...layout] as const)))(
   '%s with %s is reloaded host by host under ext4: no request fails and no record is lost',
   async (release, _, third, primary, steps) => {
-    const PROGRAMS = await programsOf(release);
-    const nodes = `--node alpha=127.0.0.1 --node beta=127.0.0.2 ${third} gamma=127.0.0.3`;
-    await inFolder(
-      `rm -f r0.res; "$1/udrbd" init r0 ${nodes} --disk /r0.img --size 1G --output r0.res`,
-      PROGRAMS,
-    );
-    await inFolder(`sed -i '1i global { }' r0.res`);
     const use = async (lab: DeviceLab): Promise<void> => {
       await lab.sh(`mkfs.ext4 -q lab/${primary}/dev/drbd0 && mount lab/${primary}/dev/drbd0 mnt`);
       const writer = new RecordWriter(path.join(lab.folder, 'mnt/records'), RandomStream.fromSeed(1));
@@ -116,7 +125,37 @@ onMachine.each(RELOADABLE.flatMap((release) => LAYOUTS.map((layout) => [release,
       expect(await writer.lostRecords()).toEqual([]);
       await lab.sh('umount mnt');
     };
-    await DeviceLab.run(`--config ${folder}/r0.res --size 64M`, use, { PROGRAMS, NEW: bin });
+    await withThreeNodes(release, third, use);
+  },
+);
+
+const MIXED = ['beta', 'gamma'].flatMap((host) =>
+  ['idle', 'verifying'].map((state) => [host, state] as const),
+);
+
+onMachine.each(RELOADABLE.flatMap((release) => MIXED.map((mix) => [release, ...mix] as const)))(
+  '%s loses its Primary when only %s is upgraded: the %s disks keep a write that one of them missed',
+  async (release, upgraded, state) => {
+    const limit = (rate: string): string =>
+      `for side in 'beta r0:gamma' 'gamma r0:beta'; do set -- $side
+        on $1 drbdadm peer-device-options --c-plan-ahead=0 --resync-rate=${rate} $2/0 || exit; done`;
+    await withThreeNodes(release, '--node', async (lab) => {
+      await play(lab, `+${upgraded}`, () => Promise.resolve());
+      await lab.sh('on alpha drbdadm primary r0 && head -c 64k /dev/urandom > data');
+      if (state === 'verifying') {
+        await lab.sh(`${limit('250k')} && on beta drbdadm verify r0:gamma`);
+        await lab.untilSays('on gamma drbdadm status', /VerifyT/);
+      }
+      await lab.sh('lab cut alpha gamma && dd if=data of=$A bs=64k oflag=direct conv=fsync');
+      await lab.sh('"$NEW/udrbd" lab power-off alpha');
+      await lab.untilSays('on beta drbdadm status', /alpha connection:Connecting/);
+      // An earlier release may wait for the end of the verify.
+      await lab.sh(limit('100M'));
+      await lab.untilSays('on gamma drbdadm primary r0 && echo promoted', /^promoted$/m);
+      await lab.sh('cmp -n 64k data lab/gamma/dev/drbd0');
+      await lab.untilSays('on gamma drbdadm dstate r0', /^UpToDate\/DUnknown\/UpToDate$/m);
+      await lab.sh('cmp -n 64k data lab/gamma/dev/drbd0');
+    });
   },
 );
 
