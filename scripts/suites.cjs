@@ -4,7 +4,7 @@
 //   command   its program and arguments; `files` follow, unless the caller names files
 //   cases     the lines of output that count passed cases, and what a case is
 //   ci        the lane of .ci/run that has it; `nice` is its niceness there
-//   part      what CI runs of it, if that is not all
+//   part      what runs without UDRBD_RELEASE, as in CI, if that is not all
 //   release   variables that only the release check sets
 //   isRandom  each run has new seeds, so a later pass does not cancel a failure
 //   uses      all files that it runs, if that is not the whole product: only a change of these opens the step again
@@ -64,16 +64,16 @@ module.exports = {
   'engine-search': { what: "the search, with a seed from the engine's sources", ...node('scripts/search-runs.cjs', passed('histories')), ci: 'clockless', nice: 19 },
   simulation: { what: 'the simulator, with fixed seeds', ...simulated('scripts/simulation-runs.cjs', passed('seeds'), 'dist/simulate.cjs'), ci: 'clockless', nice: 19, part: 'a sixteenth of the seeds' },
   explorer: { what: 'any two faults, and each single step', ...simulated('scripts/explorer-runs.cjs', EXPLORED, 'dist/explore.cjs'), ci: 'clockless', nice: 19, part: 'no faults at single packets' },
-  seeds: { what: 'the simulator itself', ...tests('test/simulation/two-nodes', 'test/simulation/checker'), ci: 'clockless', nice: 19, part: 'only its checker' },
-  mutation: { what: 'bugs planted in the engine are found', ...node('scripts/mutation-check.cjs', [/^(\d+) of \d+ mutations found/, 'bugs']), ci: 'clockless', nice: 5, part: 'about a third' },
-  rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'clockless', nice: 5 },
-  generated: { what: "generated configurations, against Debian's drbdadm", ...tests('test/conformance/drbdadm-generated'), ci: 'clockless', nice: 5, part: 'a sample' },
+  seeds: { what: 'the simulator itself', ...tests('test/simulation/two-nodes', 'test/simulation/checker'), ci: 'rest', part: 'only its checker' },
+  mutation: { what: 'bugs planted in the engine are found', ...node('scripts/mutation-check.cjs', [/^(\d+) of \d+ mutations found/, 'bugs']), ci: 'rest', part: 'about a third' },
+  rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'rest' },
+  generated: { what: "generated configurations, against Debian's drbdadm", ...tests('test/conformance/drbdadm-generated'), ci: 'rest', part: 'a sample' },
   kernel: { what: "the kernel's DRBD 8.4 as the peer", ...inBand('test/kernel-peer'), ci: 'apart', part: 'the main matrix' },
   'stock-kernels': { what: "ublk, LVM and dm-integrity under Debian's kernels", ...tests('test/stock-kernels'), ci: 'apart', part: 'only ublk' },
   nodes: { what: 'Node 22, 24 and 26', ...node('scripts/other-nodes.cjs', TESTS), ci: 'rest', part: 'only 26' },
   shutdown: { what: 'systemd units, shutdowns, the RPM', ...inBand('test/shutdown'), ci: 'rest' },
   clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand('test/clients'), ci: 'rest', part: 'getting started, up to its fail-over' },
-  kubernetes: { what: 'the Helm chart on three nodes', ...inBand('test/kubernetes/cluster/chart'), ci: 'rest', part: 'one of five rollouts' },
+  kubernetes: { what: 'the Helm chart on three nodes', ...inBand('test/kubernetes/cluster/chart'), part: 'one of five rollouts' },
   install: { what: 'installing with npm', ...inBand('test/install'), ci: 'rest' },
   upgrade: { what: 'an upgrade from each earlier release', ...inBand('test/upgrade') },
   'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand('test/power-cuts'), cases: [/^(\d+) power cuts were checked/, 'cuts'] },
