@@ -43,6 +43,13 @@ function isVoteVoid(device: Device, seen = device.vote.seenSince): boolean {
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
   now.repl > ReplicationState.Off && connection.now.peerRole === Role.Primary && session.peerQuorate;
 
+/** The Primary counts our vote whatever we think of its disk, which may still be Consistent here after a resync that never began. */
+function uuidOfWrites(primary: PeerDevice): bigint {
+  const isCurrent = primary.device.vote.uuid === 0n || knowsVote(primary);
+  const usesOwnDisk = servesData(primary) || (primary.reportedDisk === DiskState.UpToDate && isCurrent);
+  return usesOwnDisk ? primary.peerUuid : primary.session.primaryWorksOn;
+}
+
 /** The UUID that the stored vote should hold now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
@@ -52,13 +59,11 @@ export function uuidToVoteFor(device: Device): bigint {
       : vote.uuid;
   if (resource.isPrimary) return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
   const primary = peerDevices.find(isWorkingPrimary);
-  const worksOn =
-    primary && (servesData(primary) ? primary.uuids?.currentUuid : primary.session.primaryWorksOn);
   const isInUse = (peer: PeerDevice): boolean =>
     peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);
   const isNewer = (peer: PeerDevice): boolean =>
     servesData(peer) && (vote.uuid === 0n || (isInUse(peer) && (knowsVote(peer) || isVoteVoid(device))));
-  const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : worksOn;
+  const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : uuidOfWrites(primary);
   return heard || vote.uuid;
 }
 

@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'five-disks',
+    'lag a b 1 data,; lag e b 1.9 data,; wait, 0.27 ms; kill a,; kill d, until disk-operation 8; wait, 420 ms; refuse-writes e',
+  ],
+  [
     'four-disks-client-linstor',
     'load writers=2 flushes=0.03; lag a e 60 data,; slow-disk b 1.8,; lag c e 34,; lag d b 11 data,; lag d e 39 data,; lag e b 5.8 data,; refuse-writes c,; refuse-writes d, until change 1; wait, 47 ms; refuse-writes b, until change 6; wait, 30 ms; mend d,; wait, until change 12; wait, 2.6 ms; mend c,; wait, until disk-operation 2; mend b,; wait, until disk-operation 10; refuse-writes a',
   ],
