@@ -10,7 +10,7 @@ import { announcePeerReplication } from '../data/resync/without-replication';
 import { settleDifferences } from '../data/verify/settle-differences';
 import { startVerify } from '../data/verify/verify-run';
 import { setUnflushedOutOfSync } from '../data/writes/lost-peer-writes';
-import { currentUuidOf } from '../facts/data-trust';
+import { currentUuidOf, isDetached } from '../facts/data-trust';
 import {
   actsAsEstablished,
   combinedDependency,
@@ -164,7 +164,10 @@ function sendsState(change: StateChange, node: DeviceChange, peer: PeerDeviceCha
   const from = peer.old.repl;
   const to = peer.new.repl;
   const hasDisk = node.new.disk >= DiskState.Inconsistent;
-  if (hasDisk && node.old.haveQuorum !== node.new.haveQuorum) return true;
+  // Peers store their vote only for a Primary that has quorum, so a diskless one reports it too.
+  const reportsQuorum =
+    hasDisk || (change.new.role === Role.Primary && isDetached(node.old.disk) && isDetached(node.new.disk));
+  if (reportsQuorum && node.old.haveQuorum !== node.new.haveQuorum) return true;
   if (to === Off) return false;
   if (from === Off || enters(peer, isSyncOrVerify) || resyncFinished(peer)) return true;
   if (isAheadOrBehind(to) && from !== to) return true;

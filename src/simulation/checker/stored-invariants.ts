@@ -67,6 +67,12 @@ const membersOf = ({ cluster }: ManagedNode): ManagedNode[] =>
   cluster.nodes.filter(({ absence }) => absence !== 'removed');
 const lettersOf = (nodes: readonly ManagedNode[]): string => nodes.map(({ letter }) => letter).join(' ');
 
+const withDisks = (nodes: readonly ManagedNode[]): ManagedNode[] =>
+  nodes.filter(({ layout }) => !layout.diskless);
+/** A majority of the disks needs no diskless node. */
+const isMajority = (some: readonly ManagedNode[], all: readonly ManagedNode[]): boolean =>
+  2 * some.length > all.length || 2 * withDisks(some).length > withDisks(all).length;
+
 /** `flushedVolume`: undefined while the write is not flushed, when no majority has to know of it. */
 function takenForCurrent(
   primary: ManagedNode,
@@ -79,7 +85,7 @@ function takenForCurrent(
     return 'says UpToDate, and no disk that has it has a newer current UUID';
   if (flushedVolume === undefined || primary.layout.resource.quorum !== 'majority') return undefined;
   const voters = blindVoters(primary, behind, disks, flushedVolume);
-  return voters.includes(behind.node) && 2 * voters.length > membersOf(primary).length
+  return voters.includes(behind.node) && isMajority(voters, membersOf(primary))
     ? `says UpToDate, and the majority ${lettersOf(voters)} knows no newer UUID`
     : undefined;
 }
@@ -141,10 +147,12 @@ function blindVoters(
   disks: readonly Stored[],
   volume: number,
 ): ManagedNode[] {
-  const blind = primary.peers.filter(
-    (node) => !knowsBetter(node, behind, disks, node.machine.votes.recall(resourceName, volume)),
-  );
-  const blindDisks = blind.filter(({ layout }) => !layout.diskless);
+  const blind = membersOf(primary).filter((node) => {
+    const heard = node.machine.votes.recall(resourceName, volume);
+    // A node's disk may fail, and then its stored vote decides alone.
+    return !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
+  });
+  const blindDisks = withDisks(blind);
   if (!behind.node.diskIsUpToDate || behind.node.device?.now.haveQuorum !== true) return blindDisks;
   // A tiebreaker keeps quorum, and never grants it. A node that is away cannot add to that: its connect waits until dead links are dropped.
   const connected = blind.filter((node) => node === behind.node || node.isEstablished(behind.node));

@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'three-disks-client-linstor',
+    'unplug a b,; unplug d a,; unplug d b,; isolate c; heal a d; heal b d; power-off d,; power-off b,; power-off a; pull a; up a; heal a c',
+  ],
+  [
     'five-disks',
     'lag a b 1 data,; lag e b 1.9 data,; wait, 0.27 ms; kill a,; kill d, until disk-operation 8; wait, 420 ms; refuse-writes e',
   ],
