@@ -94,11 +94,9 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
     if (other !== peerDevice) other.known.rsStartUuid = superblock.currentUuid;
   logOwnUuids(peerDevice, 'updated UUIDs');
   markDirty(device);
-  // Until the source sends its UUIDs again, they are assumed to equal ours.
+  // The source is about to do the same. What it has reported of third nodes still holds.
   uuids.dirtyBits = 0;
-  superblock.peers.forEach((slot, node) => {
-    uuids.bitmapUuids[node] = slot.bitmapUuid;
-  });
+  uuids.bitmapUuids[device.resource.nodeId] = 0n;
   return behind;
 }
 

@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'four-disks-two-copies',
+    'luck 64204; slow-disk a 19,; slow-disk c 14,; slow-disk d 7.5,; wait, 77 ms; down a,; crash b; up a,; down c, 0.058 ms; crash d',
+  ],
+  [
     'three-disks-client-linstor',
     'unplug a b,; unplug d a,; unplug d b,; isolate c; heal a d; heal b d; power-off d,; power-off b,; power-off a; pull a; up a; heal a c',
   ],
