@@ -85,6 +85,37 @@ test(
 );
 
 test(
+  'a disk without quorum of its own votes for a diskless Primary that has regained quorum',
+  async () => {
+    await up('--hosts', '3', '--clients', '1');
+    await on('delta', `drbdadm primary r0; ${io('write', 1)}`);
+    await user.must('power-off', 'gamma');
+    await user.must('cut', 'alpha', 'beta');
+    await user.must('cut', 'delta', 'beta');
+    await user.must('cut', 'delta', 'alpha');
+    await user.until(
+      'delta.connection=Connecting',
+      'alpha.connection=Connecting',
+      'beta.connection=Connecting',
+    );
+    for (const host of DISKS) {
+      await user.must('heal', 'delta', host);
+      await user.until(`delta.${host}.connection=Connected`);
+    }
+    await on('delta', `timeout 60 ${io('write', 2)}`);
+    for (const host of ['alpha', 'beta', 'delta']) await user.must('power-off', host);
+    await user.must('disk', 'alpha', 'fail-reads');
+    await user.must('start', 'gamma');
+    expect((await user.attempt('start', 'alpha')).code).not.toBe(0);
+    await on('alpha', 'drbdadm adjust --skip-disk r0');
+
+    await untilWhy('alpha', /gamma answers, but the connection is refused/);
+    expect((await user.attempt('exec', 'gamma', '--', 'drbdadm', 'primary', 'r0')).code).not.toBe(0);
+  },
+  LIMIT,
+);
+
+test(
   'a damaged vote helps no older disk to quorum, and holds up no cluster that is whole',
   async () => {
     const damage = (host: string): void => fs.writeFileSync(`${votesOf(host)}/r0.0.vote`, '{"resource":"r');
