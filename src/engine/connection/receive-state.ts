@@ -258,11 +258,10 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     const verdict = disklessHandshake(peerDevice, state.disk);
     if (typeof verdict === 'string') return verdict;
     pdsk = verdict;
-  } else if (staysOlder(peerDevice, state.disk)) {
-    pdsk = DiskState.Outdated;
   } else if (announced.disk === DiskState.Diskless && connecting) {
     logLine(peerDevice, 'info', `peer's exposed UUID: ${hex16(peerDevice.peerUuid)}`);
   }
+  if (!connecting && staysOlder(peerDevice, pdsk)) pdsk = DiskState.Outdated;
   return { repl, pdsk, resyncSuspPeer: announced.pausesResync, peerRole: announced.role };
 }
 

@@ -14,6 +14,7 @@ import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/st
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
 import { deletedDisks, hasNewerUuidThan, isDetached } from './data-trust';
 import { mayHaveBecomeUpToDate } from './absent-disk';
+import { hasOwnData, servesData } from './node-data';
 import { decideQuorum, NO_PEER_WITH_QUORUM, type QuorumDecision, type QuorumPeer } from './quorum';
 import { equivalentUuids } from './unused-uuid';
 
@@ -152,12 +153,17 @@ export function hasCopiesWithout(peer: PeerDevice, loses: 'node' | 'disk'): bool
 }
 
 /**
- * Why a diskless node with quorum may not be promoted. Its drbd.conf may name fewer disks than their meta-data, so a single disk needs
+ * Why a node with quorum may not be promoted on the data of its peers. Voters have compared their UUIDs with our disk, not with a peer's,
+ * and a diskless node's drbd.conf may name fewer disks than their meta-data. So a sync target's peer, or a single disk, needs
  * quorum of its own. A peer with quorum, in turn, may count a disk that this node does not reach, and which the promotion outdates.
  */
-export function whyNoDisklessPromotion(resource: Resource, reachable: NodeMask): string | undefined {
+export function whyNoPromotionOnPeers(resource: Resource, reachable: NodeMask): string | undefined {
   if (!resource.usesQuorum) return undefined;
-  for (const device of resource.devices.filter(({ now }) => isDetached(now.disk))) {
+  for (const device of resource.devices.filter((one) => !hasOwnData(one))) {
+    if (!isDetached(device.now.disk)) {
+      if (device.peerDevices.some((peer) => servesData(peer) && peer.session.peerQuorate)) continue;
+      return NO_PEER_WITH_QUORUM;
+    }
     const disks = device.peerDevices.filter(
       (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),
     );

@@ -138,7 +138,8 @@ const isAncestor = (peerDevice: PeerDevice, uuid: bigint): boolean =>
 export function staysOlder(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids, resource } = peerDevice;
   const { exposedUuid } = device;
-  if (!isDetached(device.now.disk) || now.pdsk === DiskState.UpToDate) return false;
+  const reliesOnPeers = resource.isPrimary ? !hasOwnData(device) : isDetached(device.now.disk);
+  if (!reliesOnPeers || now.pdsk === DiskState.UpToDate) return false;
   if (peerDisk <= DiskState.Outdated || uuids === undefined || exposedUuid === 0n) return false;
   if (sameUuid(uuids.currentUuid, exposedUuid)) return false;
   const hadIt = resource.isPrimary || sameUuid(device.known.lastDiskUuid, exposedUuid);

@@ -3,7 +3,7 @@ import { isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { hasUpToDateDisk, isSyncTarget } from '../facts/derived';
-import { whyNoDisklessPromotion } from '../facts/quorum-view';
+import { whyNoPromotionOnPeers } from '../facts/quorum-view';
 import { changeWord } from '../model/change-words';
 import { keepOwnData } from '../model/connect-options';
 import { syncMetadata } from '../model/meta-data';
@@ -86,7 +86,7 @@ class RoleChange {
       volume: NO_VOLUME,
       edit: (_, outcome) => this.edit(outcome),
       whyNoQuorum: ({ reachable }) =>
-        promotes && !options.force ? whyNoDisklessPromotion(resource, reachable) : undefined,
+        promotes && !options.force ? whyNoPromotionOnPeers(resource, reachable) : undefined,
       word: () =>
         changeWord({ role, ...(remedies.has('trust-own-disk') && promotes && { disk: DiskState.UpToDate }) }),
     };

@@ -4,6 +4,7 @@ import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import {
   currentUuidOf,
+  hasNewerUuidThan,
   hasReconcileHold,
   hasSeenNewerData,
   isDetached,
@@ -22,7 +23,7 @@ import { waitsForBitmapResync } from '../facts/equal-uuids';
 import { missesPrimary } from '../facts/far-primaries';
 import { reportedBitmapUuid } from '../facts/node-data';
 import { ceases, goes } from '../facts/transitions';
-import { reportsUuid, sameUuid } from '../model/lineage';
+import { isOlder, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import {
   type DeviceChange,
@@ -170,11 +171,11 @@ export function distrustOlderPeer(node: OpenDeviceChange, peer: OpenPeerDeviceCh
   const { isPrimary } = node.device.resource;
   if (isPrimary || !reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
   const { peerUuid, peerNodeId } = peer.peerDevice;
-  // A peer with the same UUID and out-of-sync bits for it has no newer data.
+  // Without an older bitmap UUID for the peer, its report of the same new UUID may just be on its way.
   const isLeftBy = ({ new: { pdsk }, peerDevice: other }: OpenPeerDeviceChange): boolean =>
     pdsk === DiskState.UpToDate &&
-    !sameUuid(other.peerUuid, peerUuid) &&
-    sameUuid(reportedBitmapUuid(other.uuids, peerNodeId), peerUuid);
+    hasNewerUuidThan(other, peerUuid) &&
+    isOlder(reportedBitmapUuid(other.uuids, peerNodeId), other.peerUuid);
   if (peerUuid !== 0n && node.peers.some(isLeftBy)) peer.new.pdsk = DiskState.Outdated;
 }
 

@@ -16,6 +16,7 @@ import {
 import { computeQuorum } from '../facts/quorum-view';
 import { becomes, ceases, goes } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
+import { withoutPrimaryBit } from '../model/lineage';
 import {
   type DeviceChange,
   type LinkChange,
@@ -87,6 +88,10 @@ function becomesOutdatedFromBelow(node: DeviceChange): boolean {
 function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
   if (becomes((side) => isPrimaryWithoutData(change, node, side))) return StateCode.NoUpToDateDisk;
+  if (isPromotion(change) && reliesOnDifferentData(node)) {
+    options.infoTexts?.push('Multiple UpToDate peers have different current UUIDs');
+    return StateCode.NoUpToDateDisk;
+  }
   if (isOpenReadOnly(device) && ceases((side) => hasAccessibleData(node, side)))
     return StateCode.NoUpToDateDisk;
   if (
@@ -103,6 +108,13 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
   const disks = [node.new.disk, ...node.peers.map((peer) => peer.new.pdsk)];
   const negotiating = disks.filter((disk) => disk === DiskState.Negotiating);
   return negotiating.length > 1 ? StateCode.InTransientState : undefined;
+}
+
+/** As Primary we would read from all UpToDate peers, and give them one new current UUID, which would hide that they differ. */
+function reliesOnDifferentData({ new: { disk }, peers }: DeviceChange): boolean {
+  const upToDate = peers.filter((peer) => peer.new.pdsk === DiskState.UpToDate);
+  const uuids = new Set(upToDate.map(({ peerDevice }) => withoutPrimaryBit(peerDevice.peerUuid)));
+  return disk < DiskState.UpToDate && uuids.size > 1;
 }
 
 /** The other nodes have committed. If another disk has dropped out since our vote, a refusal would leave them waiting forever. */

@@ -39,6 +39,10 @@ test('a sync target does not read from a peer that its source has left behind, w
   expect([a.disk, b.disk]).toEqual([DiskState.Inconsistent, DiskState.UpToDate]);
   expect(peerOf(a, b).now.pdsk).toBeLessThan(DiskState.UpToDate);
   cluster.promote(a);
+  // Each makes b send its state again.
+  for (const command of ['pause-sync', 'resume-sync'] as const)
+    b.must({ command, resource: 'r0', peerNodeId: a.nodeId, volume: 0 });
+  cluster.world.run(100);
   expect([cluster.read(a, 0), cluster.read(a, 0), cluster.read(a, 0)]).toEqual([2, 2, 2]);
   c.must({ command: 'resume-sync', resource: 'r0', peerNodeId: a.nodeId, volume: 0 });
   cluster.heal();

@@ -6,6 +6,12 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'five-disks-linstor',
+    'throttle 1; isolate d; heal b d; isolate a c; throttle 40, 1 ms; isolate e c; heal d e; fail b',
+  ],
+  ['five-disks-linstor', 'isolate d e; kill a; power-off b; throttle 1; invalidate d; heal c d'],
+  ['five-disks-linstor', 'isolate d e; replace c; kill a; power-off b'],
+  [
     'four-disks-two-copies',
     'luck 64204; slow-disk a 19,; slow-disk c 14,; slow-disk d 7.5,; wait, 77 ms; down a,; crash b; up a,; down c, 0.058 ms; crash d',
   ],
