@@ -221,9 +221,7 @@ export function expectedReplication({ now, device }: PeerDevice, { conn }: PeerS
 function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, connecting: boolean): Staged {
   const { now, device } = peerDevice;
   let repl = expectedReplication(peerDevice, announced);
-  const isLate =
-    isInSync(now) && state.disk === DiskState.Inconsistent && state.conn > ReplicationState.SyncSource;
-  let pdsk = isLate ? DiskState.UpToDate : state.disk;
+  let pdsk = state.disk;
   const bothHaveDisks =
     peerDevice.session.uuidsReceived &&
     announced.disk >= DiskState.Negotiating &&

@@ -23,12 +23,10 @@ const PING_AFTER_MILLISECONDS = 2000;
 const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: number): boolean =>
   koCount > 0 && milliseconds >= koCount * timeout * 100;
 
-/** The target of a third node's resync may still count as UpToDate here (engine.md 5.6 step 6). It takes the UUID when that resync ends. */
 const isFollower = (peer: PeerDevice): boolean =>
   peer.connection.capabilities.followsNewUuids &&
   (peer.now.repl === ReplicationState.Established || confirmsInVerify(peer)) &&
-  peer.now.pdsk === DiskState.UpToDate &&
-  peer.reportedDisk !== DiskState.Inconsistent;
+  peer.now.pdsk === DiskState.UpToDate;
 /** During a verify, a kernel module confirms no new UUID, nor does a release of udrbd that knows no bad blocks. */
 const confirmsInVerify = (peer: PeerDevice): boolean =>
   isVerify(peer.now.repl) && peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
