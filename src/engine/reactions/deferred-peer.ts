@@ -212,9 +212,9 @@ function offersResync(change: StateChange, node: DeviceChange, peer: PeerDeviceC
   // While the next resync keeps our disk Outdated, an offer would make us the target of a third node, and so on in a ring.
   const isTarget = node.peers.some((other) => isOrBecomesSyncTarget(other.new.repl));
   if (isStable(change, node, 'old') && !(wasTarget && !isTarget)) return false;
-  // Nor between Outdated disks with one UUID: two former Primaries without quorum would resync us in turns, without end.
-  const areOutdated = node.new.disk === DiskState.Outdated && peer.new.pdsk === DiskState.Outdated;
-  if (wasTarget && areOutdated && reportsUuid(peer.peerDevice, currentUuidOf(node.device))) return false;
+  // Nor between disks with one UUID and state: two former Primaries without quorum would resync us in turns, without end.
+  const areAlike = node.new.disk === peer.new.pdsk;
+  if (wasTarget && areAlike && reportsUuid(peer.peerDevice, currentUuidOf(node.device))) return false;
   return (
     (!isSyncTarget(peer.old.repl) || wasPassedBy(peer)) &&
     peer.link.old.peerRole !== Role.Primary &&

@@ -5,6 +5,8 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks-client-linstor', 'throttle 1; kill d; invalidate-remote c b; fail c'],
+  ['four-disks-two-copies', 'cut b a; isolate c; cut a d; power-off b; up b'],
   [
     'five-disks-linstor',
     'throttle 1; isolate d; heal b d; isolate a c; throttle 40, 1 ms; isolate e c; heal d e; fail b',
