@@ -74,7 +74,7 @@ module.exports = {
   shutdown: { what: 'systemd units, shutdowns, the RPM', ...inBand('test/shutdown'), ci: 'rest' },
   clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand('test/clients'), ci: 'rest', part: 'getting started, up to its fail-over' },
   kubernetes: { what: 'the Helm chart on three nodes', ...inBand('test/kubernetes/cluster/chart'), part: 'one of five rollouts' },
-  install: { what: 'installing with npm', ...inBand('test/install'), ci: 'rest' },
+  install: { what: 'installing with npm', ...inBand('test/install') },
   upgrade: { what: 'an upgrade from each earlier release', ...inBand('test/upgrade') },
   'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand('test/power-cuts'), cases: [/^(\d+) power cuts were checked/, 'cuts'] },
   image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']) },
