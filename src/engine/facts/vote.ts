@@ -9,7 +9,7 @@ import { lineageOf, relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
 import { hasNode } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { currentUuidOf, deletedDisks, hasNewerUuidThan, isStale } from './data-trust';
+import { currentUuidOf, deletedDisks, hasNewerUuidThan, isStale, isUnknownTo } from './data-trust';
 import { hasOwnData, servesData } from './node-data';
 import { isOrBecomesSyncTarget, peerSays } from './derived';
 
@@ -120,7 +120,7 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   if (
     vote.uuid === 0n
       ? options.intentionalDiskless || now.disk >= DiskState.Outdated
-      : outdatesOlderDisks(device) && !(mayResume && device.backing === undefined)
+      : outdatesOlderDisk(peer, peerDisk, mayResume)
   )
     return false;
   const isOlder = (uuid: bigint | undefined): boolean =>
@@ -144,11 +144,21 @@ export const holdsStaleVote = (peer: PeerDevice): boolean =>
   !peer.device.peerDevices.some(isWorkingPrimary) &&
   withholdsVote(peer, peer.now.pdsk, peer.connection.now.peerRole);
 
-/** The handshake itself outdates an older disk, because our disk or our exposed UUID has the UUID of the vote. */
-const outdatesOlderDisks = (device: Device): boolean =>
-  device.backing === undefined
-    ? sameUuid(device.exposedUuid, device.vote.uuid) && !hasFourthDisk(device)
-    : device.now.disk >= DiskState.Outdated && ownDiskKnowsVote(device);
+/**
+ * The handshake itself outdates an older disk, because our disk or our exposed UUID has the UUID of the vote. It finds no split brain with
+ * a third node, on whose data a Primary may work, or from which a connected peer may have been resynced.
+ */
+function outdatesOlderDisk(peer: PeerDevice, peerDisk: DiskState, mayResume: boolean): boolean {
+  const { device, now, peerUuid } = peer;
+  if (device.backing === undefined)
+    return !mayResume && sameUuid(device.exposedUuid, device.vote.uuid) && !hasFourthDisk(device);
+  const hasDataOfThird =
+    now.repl === ReplicationState.Off
+      ? mayResume && peerDisk < DiskState.Consistent && !hasOwnData(device)
+      : isStale(now.pdsk) && peerDisk === DiskState.UpToDate;
+  if (hasDataOfThird && isUnknownTo(device, peerUuid)) return false;
+  return device.now.disk >= DiskState.Outdated && ownDiskKnowsVote(device);
+}
 
 /** This absent disk is connecting to another node, and we have been asked to agree. A Primary would outdate it. */
 export function joinsNeighbour(peer: PeerDevice): boolean {

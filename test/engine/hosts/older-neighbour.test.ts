@@ -5,9 +5,10 @@
 import { DiskState } from '../../../src/control/contract/states';
 import { raiseDisk } from '../../../src/engine/state/raise-disk';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
+import { setLink } from './clients';
 import { placeOf } from './grown-disks';
 import { decideAlone, peerOf } from './inside';
-import { QuorumCluster } from './quorum-cluster';
+import { type Pending, QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 
 const detach = (host: TestHost): void =>
@@ -47,4 +48,85 @@ test('a sync target does not read from a peer that its source has left behind, w
   c.must({ command: 'resume-sync', resource: 'r0', peerNodeId: a.nodeId, volume: 0 });
   cluster.heal();
   cluster.expectHealthy(2);
+});
+
+describe('of five disks, only b got the last UUID of a diskless Primary, and the others went on', () => {
+  /** Of the three disks with the newer data only d is left, and it is Outdated. */
+  function split(cluster: QuorumCluster, primary: TestHost): Pending {
+    const [a, b, c, d] = cluster.named;
+    const majority = cluster.hosts.slice(2, 5);
+    cluster.write(primary, 0, 1);
+    cluster.powerOff(c);
+    cluster.settle();
+    for (const host of majority) cluster.lag(primary, host, 50);
+    const late = cluster.beginWrite(primary, 1, 3);
+    cluster.untilLogged(b, 'received new current UUID');
+    for (const host of majority) for (const lost of [a, b, primary]) cluster.cut(lost, host);
+    cluster.settle();
+    cluster.start(c);
+    cluster.settle();
+    cluster.promote(c);
+    cluster.write(c, 0, 2);
+    cluster.demote(c);
+    for (const host of majority) if (host !== d) cluster.powerOff(host);
+    cluster.settle();
+    d.must({ command: 'outdate', minor: 0 });
+    return late;
+  }
+  function join(cluster: QuorumCluster, one: TestHost, two: TestHost): void {
+    setLink(cluster.world, one, two, true);
+    cluster.settle();
+  }
+
+  test('that Primary does not resume with the vote of d when it attaches its disk', () => {
+    const cluster = new QuorumCluster({ disks: 5, slots: 4 });
+    const [a, , , d] = cluster.named;
+    cluster.promote(a);
+    detach(a);
+    const late = split(cluster, a);
+    join(cluster, a, d);
+    attach(a);
+    cluster.settle();
+    expect([cluster.read(a, 0), late.error]).toEqual([undefined, undefined]);
+
+    cluster.heal();
+    for (const host of cluster.hosts.slice(2)) if (host !== d) cluster.start(host);
+    cluster.expectHealthy(2);
+  });
+
+  test('a sync target of d does not keep its vote when b has resynced it', () => {
+    const cluster = new QuorumCluster({ disks: 5, clients: 1, slots: 5 });
+    const [a, b, , d] = cluster.named;
+    const client = cluster.hosts[5] as TestHost;
+    cluster.promote(client);
+    cluster.powerOff(a);
+    split(cluster, client);
+    cluster.powerOff(client);
+    cluster.cut(a, b);
+    cluster.start(a);
+    a.must({ command: 'pause-sync', resource: 'r0', peerNodeId: d.nodeId, volume: 0 });
+    join(cluster, a, d);
+    join(cluster, a, b);
+    expect(() => cluster.promote(a)).toThrow('primary: -25');
+    expect(d.machine.medium('/dev/sda').readNow(0, 512)[0]).toBe(2);
+  });
+});
+
+test('a disk that a third node invalidates is no copy for the Primary', () => {
+  const cluster = new QuorumCluster({ disks: 3, resource: { 'quorum-minimum-redundancy': 2 } });
+  const [a, b, c] = cluster.named;
+  const ofB = { resource: 'r0', peerNodeId: b.nodeId, volume: 0 };
+  cluster.promote(a);
+  for (const host of [a, c]) host.must({ command: 'pause-sync', ...ofB });
+  c.must({ command: 'invalidate-remote', ...ofB });
+  cluster.settle();
+  cluster.powerOff(c);
+  const write = cluster.beginWrite(a, 0, 1);
+  cluster.settle();
+  expect([b.disk, write.error]).toEqual([DiskState.Inconsistent, undefined]);
+
+  a.must({ command: 'resume-sync', ...ofB });
+  cluster.expectDone(write);
+  cluster.start(c);
+  cluster.expectHealthy(1);
 });
