@@ -116,6 +116,30 @@ test(
 );
 
 test(
+  'a sync target is not promoted on the older data of its source with the vote of a newer disk',
+  async () => {
+    await up('--hosts', '5');
+    await on('alpha', `drbdadm primary r0; ${io('write', 1)}`);
+    for (const host of ALL) for (const lost of ['delta', 'epsilon']) await user.must('cut', host, lost);
+    await on('alpha', `timeout 60 ${io('write', 2)}`);
+    for (const host of DISKS) await user.must('power-off', host);
+    await user.until('gamma.alpha.connection=Connecting', 'gamma.beta.connection=Connecting');
+    await user.until('gamma.disk=UpToDate', 'delta.disk=UpToDate', 'epsilon.disk=UpToDate');
+    await on('delta', 'drbdadm pause-sync r0; drbdadm invalidate r0');
+    await user.must('heal', 'gamma', 'delta');
+    await user.until('delta.gamma.connection=Connected');
+
+    const refusal = await user.attempt('exec', 'delta', '--', 'drbdadm', 'primary', 'r0');
+    expect(refusal.text).toContain('Multiple UpToDate peers have different current UUIDs');
+
+    await on('delta', 'drbdadm resume-sync r0');
+    await user.until('delta.disk=UpToDate');
+    await on('delta', asPrimary(io('read', 2)));
+  },
+  LIMIT,
+);
+
+test(
   'a damaged vote helps no older disk to quorum, and holds up no cluster that is whole',
   async () => {
     const damage = (host: string): void => fs.writeFileSync(`${votesOf(host)}/r0.0.vote`, '{"resource":"r');

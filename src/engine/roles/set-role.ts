@@ -9,6 +9,7 @@ import { keepOwnData } from '../model/connect-options';
 import { syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';
+import { committedDevice } from '../model/state-change';
 import { type ChangeDone, type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
 import { hasNode } from '../node-mask';
@@ -17,6 +18,7 @@ import { checkPeers } from '../send/keep-alive';
 import { afterDemotion } from '../state/force-secondary';
 import { withdrawNeededUuid } from '../state/need-new-uuid';
 import { raiseDisk } from '../state/raise-disk';
+import { reliesOnDifferentData } from '../state/soft-rules';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
 import { compareAtNextState } from '../twopc/exchange';
@@ -36,6 +38,8 @@ export interface RoleOptions {
 type Remedy = 'trust-own-disk' | 'outdate-peers' | 'ignore-openers' | 'fence' | 'wait-for-primary';
 type OwnRole = typeof Role.Primary | typeof Role.Secondary;
 const MAX_ATTEMPTS = 4;
+const PEERS_DIFFER =
+  'Multiple UpToDate peers have different current UUIDs. Connect them, or wait for the resync.';
 
 export function setRole(resource: Resource, role: OwnRole, options: RoleOptions, done: ChangeDone): void {
   if (role === Role.Primary) {
@@ -109,6 +113,11 @@ class RoleChange {
 
   private onResult(code: number, infoTexts: readonly string[]): void {
     if (isSuccess(code)) return this.succeeded(code, infoTexts);
+    if (
+      code === StateCode.NoUpToDateDisk &&
+      this.resource.devices.map(committedDevice).some(reliesOnDifferentData)
+    )
+      return this.done(code, [PEERS_DIFFER]);
     const remedy = this.remedyFor(code);
     if (remedy === undefined || this.remedies.has(remedy)) return this.done(code, infoTexts);
     this.remedies.add(remedy);

@@ -88,10 +88,7 @@ function becomesOutdatedFromBelow(node: DeviceChange): boolean {
 function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptions): StateCode | undefined {
   const { device } = node;
   if (becomes((side) => isPrimaryWithoutData(change, node, side))) return StateCode.NoUpToDateDisk;
-  if (isPromotion(change) && reliesOnDifferentData(node)) {
-    options.infoTexts?.push('Multiple UpToDate peers have different current UUIDs');
-    return StateCode.NoUpToDateDisk;
-  }
+  if (isPromotion(change) && reliesOnDifferentData(node)) return StateCode.NoUpToDateDisk;
   if (isOpenReadOnly(device) && ceases((side) => hasAccessibleData(node, side)))
     return StateCode.NoUpToDateDisk;
   if (
@@ -111,7 +108,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
 }
 
 /** As Primary we would read from all UpToDate peers, and give them one new current UUID, which would hide that they differ. */
-function reliesOnDifferentData({ new: { disk }, peers }: DeviceChange): boolean {
+export function reliesOnDifferentData({ new: { disk }, peers }: DeviceChange): boolean {
   const upToDate = peers.filter((peer) => peer.new.pdsk === DiskState.UpToDate);
   const uuids = new Set(upToDate.map(({ peerDevice }) => withoutPrimaryBit(peerDevice.peerUuid)));
   return disk < DiskState.UpToDate && uuids.size > 1;
