@@ -8,11 +8,11 @@ import {
 } from '../../control/contract/quorum';
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
-import { sameUuid } from '../model/lineage';
+import { relationTo, sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
-import { deletedDisks, hasNewerUuidThan, isDetached } from './data-trust';
+import { deletedDisks, hasNewerUuidThan, isDetached, isRealUuid } from './data-trust';
 import { mayHaveBecomeUpToDate } from './absent-disk';
 import { hasOwnData, servesData } from './node-data';
 import { decideQuorum, NO_PEER_WITH_QUORUM, type QuorumDecision, type QuorumPeer } from './quorum';
@@ -153,21 +153,27 @@ export function hasCopiesWithout(peer: PeerDevice, loses: 'node' | 'disk'): bool
 }
 
 /**
- * Why a node with quorum may not be promoted on the data of its peers. Voters have compared their UUIDs with our disk, not with a peer's,
- * and a diskless node's drbd.conf may name fewer disks than their meta-data. So a sync target's peer, or a single disk, needs
- * quorum of its own. A peer with quorum, in turn, may count a disk that this node does not reach, and which the promotion outdates.
+ * Our voters have not compared their UUIDs with our UpToDate peers, and may know newer data. A diskless node counts a voter below UpToDate
+ * only when it sees all disks (quorum.ts), so it can compare them itself. But its drbd.conf may name only one of several.
  */
+function needsPeerWithQuorum({ now }: Device, disks: readonly PeerDevice[]): boolean {
+  const isUnknown = ({ peerUuid }: PeerDevice): boolean =>
+    isRealUuid(peerUuid) &&
+    disks.filter(servesData).every(({ uuids }) => uuids && relationTo(uuids, peerUuid) === 'unknown');
+  return !isDetached(now.disk) || disks.length === 1 || disks.some(isUnknown);
+}
+
+/** Why a node with quorum may not be promoted on the data of its peers. */
 export function whyNoPromotionOnPeers(resource: Resource, reachable: NodeMask): string | undefined {
   if (!resource.usesQuorum) return undefined;
   for (const device of resource.devices.filter((one) => !hasOwnData(one))) {
-    if (!isDetached(device.now.disk)) {
-      if (device.peerDevices.some((peer) => servesData(peer) && peer.session.peerQuorate)) continue;
-      return NO_PEER_WITH_QUORUM;
-    }
     const disks = device.peerDevices.filter(
       (peer) => wantsBitmap(peer) && hasNode(reachable, peer.peerNodeId),
     );
-    if (disks.length === 1 && !disks.some(({ session }) => session.peerQuorate)) return NO_PEER_WITH_QUORUM;
+    const hasPeerWithQuorum = disks.some((peer) => servesData(peer) && peer.session.peerQuorate);
+    if (!hasPeerWithQuorum && needsPeerWithQuorum(device, disks)) return NO_PEER_WITH_QUORUM;
+    if (!isDetached(device.now.disk)) continue;
+    // A peer with quorum may count a disk that this node does not reach, and which the promotion outdates.
     const { voters, present, copies } = tally([ownVote(device), ...disks.map(voteOf)]);
     const needed = votesNeeded(resource.options.quorumMinimumRedundancy, voters);
     if (copies < needed && present < voters)

@@ -112,6 +112,38 @@ describe('of five disks, only b got the last UUID of a diskless Primary, and the
   });
 });
 
+test.each(['the same UUID', 'a UUID that only a got'])(
+  'a client that left with %s is not promoted on a, while it reaches Outdated disks with newer data',
+  (uuid) => {
+    const cluster = new QuorumCluster({ disks: 3, clients: 1 });
+    const [a, b, c, client] = cluster.named;
+    cluster.promote(client);
+    cluster.write(client, 0, 1);
+    cluster.powerOff(c);
+    cluster.settle();
+    if (uuid !== 'the same UUID') {
+      cluster.lag(client, b, 50);
+      cluster.beginWrite(client, 1, 3);
+      cluster.untilLogged(a, 'received new current UUID');
+    }
+    for (const host of [b, c]) for (const lost of [a, client]) cluster.cut(lost, host);
+    cluster.powerOff(client);
+    cluster.settle();
+    cluster.start(c);
+    cluster.settle();
+    cluster.promote(c);
+    cluster.write(c, 0, 2);
+    cluster.demote(c);
+    cluster.cut(b, c);
+    cluster.settle();
+    for (const host of [b, c]) host.must({ command: 'outdate', minor: 0 });
+    for (const host of [b, c]) setLink(cluster.world, client, host, true);
+    cluster.start(client);
+    cluster.settle();
+    expect(() => cluster.promote(client)).toThrow('primary: -25');
+  },
+);
+
 test('a disk that a third node invalidates is no copy for the Primary', () => {
   const cluster = new QuorumCluster({ disks: 3, resource: { 'quorum-minimum-redundancy': 2 } });
   const [a, b, c] = cluster.named;
