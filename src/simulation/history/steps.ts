@@ -58,6 +58,7 @@ const commands = onHost({
   attach: (node) => node.isIdle && node.engine?.hasDisk === false && !node.layout.diskless && node.attach(),
   detach: (node) => node.diskIsUpToDate && ask(node, requests.detachRequest()),
   'force-detach': (node) => node.diskIsUpToDate && ask(node, requests.detachRequest(true)),
+  outdate: (node) => node.diskIsUpToDate && ask(node, requests.deviceRequest('outdate')),
   invalidate: (node) => canInvalidate(node) && ask(node, requests.deviceRequest('invalidate')),
   'invalidate-remote': (node, args) => {
     const peer = args.host();

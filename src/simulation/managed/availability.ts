@@ -107,7 +107,7 @@ export class Availability {
       support.links = support.links.filter(
         (link) => !link.every(({ letter }) => step.words.includes(letter)),
       );
-    if (['detach', 'force-detach', 'invalidate', 'replace'].includes(step.verb))
+    if (['detach', 'force-detach', 'outdate', 'invalidate', 'replace'].includes(step.verb))
       support.disks = support.disks.filter((one) => one !== node);
     if (step.verb === 'invalidate-remote')
       support.disks = support.disks.filter(({ letter }) => letter !== step.words[1]);

@@ -18,7 +18,7 @@ export const OPERATIONS = [...LEAVING, ...LEAVING, ...ON_PEERS].concat([
   'remove',
 ]);
 
-function allOperations(cluster: ManagedCluster): string[] {
+export function allOperations(cluster: ManagedCluster): string[] {
   const idle = cluster.nodes.filter((node) => node.isIdle && node.absence === undefined);
   return [
     ...possibleOperations(cluster).map(printStep),

@@ -15,6 +15,7 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --operations N  the same for operations (default of both: 2 and 1, or 6 and 5 in every third history)
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
   --short-faults  only disks, hosts, daemons and links that fail and are back at once
+  --splits        only splits after which the majority falls apart, with any number of faults
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
@@ -35,6 +36,7 @@ function readCommand() {
       layout: { ...text, multiple: true },
       all: flag,
       'short-faults': flag,
+      splits: flag,
       branches: flag,
     },
   });
@@ -77,7 +79,8 @@ async function main(command: Command): Promise<boolean> {
     ({ faults, operations }) => `${faults} faults and ${operations} operations`,
   );
   const untaken = command.branches ? await watchBranches(__filename) : undefined;
-  print(`seed ${seed}, up to ${most.join(', or ')}, ${command.layouts.size} layouts`);
+  const what = command.splits === true ? 'splits' : `up to ${most.join(', or ')}`;
+  print(`seed ${seed}, ${what}, ${command.layouts.size} layouts`);
   const kinds = new Histogram();
   let [played, failed] = [0, 0];
   for (; played < command.histories && processorSeconds() < command.seconds; played++) {

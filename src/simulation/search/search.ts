@@ -4,6 +4,7 @@ import { type Finding, worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { drawHistory } from './draw-history';
+import { drawSplit } from './draw-split';
 import { type Limits, type Move, patternsWithin } from './patterns';
 import { shortenHistory } from './shorten-history';
 
@@ -34,6 +35,7 @@ export interface SearchOptions {
   /** Each history draws one of them. The last are the widest. */
   readonly limits: readonly Limits[];
   readonly hasShortFaults?: boolean;
+  readonly splits?: boolean;
 }
 
 type NamedLayout = readonly [name: string, settings: readonly string[]];
@@ -51,7 +53,8 @@ interface Plan {
   readonly pattern?: readonly Move[] | undefined;
 }
 
-function planOf({ layouts, limits }: SearchOptions, index: number): Plan {
+function planOf({ layouts, limits, splits }: SearchOptions, index: number): Plan {
+  if (splits === true) return { layout: [...layouts][index % layouts.size] };
   const small = [...layouts].filter(isSmall);
   const patterns = patternsWithin(limits.at(-1) ?? HEALS_WITHIN);
   const turn = Math.floor(index / small.length);
@@ -67,7 +70,8 @@ export function searchOne(options: SearchOptions, index: number): Found | undefi
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const limits = (pattern && options.limits.at(-1)) ?? random.pick(options.limits);
-  const { lines, findings, drawn } = drawHistory(
+  const draw = options.splits === true ? drawSplit : drawHistory;
+  const { lines, findings, drawn } = draw(
     settings,
     seed,
     { ...limits, hasShortFaults: options.hasShortFaults === true },
