@@ -2,7 +2,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { isAnnounced, lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
@@ -138,10 +138,21 @@ export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState):
   const { disk } = device.now;
   if (!resource.isPrimary || isDetached(disk) || disk >= DiskState.Consistent) return false;
   if (device.exposedUuid === 0n || uuids === undefined) return false;
-  // An Outdated disk with newer data would also become our sync source.
-  const isAhead = peerDisk === DiskState.Outdated && hasNewerUuidThan(peerDevice, device.exposedUuid);
+  // An Outdated disk with newer data would also become our sync source, and give us quorum.
+  const isAhead = peerDisk === DiskState.Outdated && mayBeNewerThanExposed(peerDevice);
   if (peerDisk < DiskState.Consistent && !isAhead) return false;
   return !standsForExposed(device, uuids.currentUuid);
+}
+
+/** While we have no quorum, others may have gone on without our last UUID. So only a UUID that our data have had is older. */
+function mayBeNewerThanExposed(peer: PeerDevice): boolean {
+  const { device, peerUuid } = peer;
+  if (hasNewerUuidThan(peer, device.exposedUuid)) return true;
+  const hadIt = (one: PeerDevice): boolean =>
+    reportsUuid(one, device.exposedUuid) && hasNewerUuidThan(one, peerUuid);
+  const isOurs =
+    device.backing !== undefined && relationTo(lineageOf(superblockOf(device)), peerUuid) !== 'unknown';
+  return !device.now.haveQuorum && !isOurs && !device.peerDevices.some(hadIt);
 }
 
 /**

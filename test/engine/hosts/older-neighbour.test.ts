@@ -94,6 +94,23 @@ describe('of five disks, only b got the last UUID of a diskless Primary, and the
     cluster.expectHealthy(2);
   });
 
+  test('nor when its old disk meets d while b is away', () => {
+    const cluster = new QuorumCluster({ disks: 5, slots: 4 });
+    const [a, b, , d] = cluster.named;
+    cluster.promote(a);
+    detach(a);
+    const late = split(cluster, a);
+    for (const { nodeId } of [b, d])
+      a.must({ command: 'pause-sync', resource: 'r0', peerNodeId: nodeId, volume: 0 });
+    attach(a);
+    cluster.settle();
+    cluster.cut(a, b);
+    cluster.settle();
+    join(cluster, a, d);
+    join(cluster, a, b);
+    expect([cluster.read(a, 0), late.error]).toEqual([undefined, undefined]);
+  });
+
   test('a sync target of d does not keep its vote when b has resynced it', () => {
     const cluster = new QuorumCluster({ disks: 5, clients: 1, slots: 5 });
     const [a, b, , d] = cluster.named;
