@@ -128,6 +128,33 @@ test.each([
   expect(idsOn(cluster, 'beta')).toEqual([]);
 });
 
+test('a client that is refused for the UUIDs of its peers is told so, until they have been resynced', () => {
+  const cluster = clusterOf(4, { disks: 3, resource: { quorum: 'majority', 'auto-promote': false } });
+  const [beta, gamma, client] = [cluster.node('beta'), cluster.node('gamma'), cluster.node('delta')];
+  const act = (step: () => unknown): void => {
+    step();
+    cluster.world.run(SETTLE);
+  };
+  const links = (ones: string[], others: string[], what: 'blackhole' | 'heal'): void =>
+    act(() =>
+      ones.map((one) => others.map((other) => cluster.link(cluster.node(one), cluster.node(other), what))),
+    );
+  demoted(cluster);
+  links(['alpha', 'delta'], ['beta', 'gamma'], 'blackhole');
+  expect(cluster.type(beta, 'drbdadm primary r0')).toBe(0);
+  act(() => cluster.write());
+  beta.stopPrograms();
+  expect(cluster.type(beta, 'drbdadm secondary r0')).toBe(0);
+  links(['beta'], ['gamma'], 'blackhole');
+  for (const node of [beta, gamma]) cluster.type(node, 'drbdadm outdate r0');
+  links(['delta'], ['beta', 'gamma'], 'heal');
+  expect(cluster.type(client, 'drbdadm primary r0')).not.toBe(0);
+  expect(said(client.state)).toMatch(/depends on the disks of its peers.*drbdadm why --cluster r0/s);
+  links(['alpha', 'beta'], ['gamma'], 'heal');
+  links(['alpha'], ['beta'], 'heal');
+  expect(said(client.state)).not.toContain('depends on the disks of its peers');
+});
+
 test.each([
   ['is on standby', false, 'standby'],
   ['should be up', true, 'not-up'],

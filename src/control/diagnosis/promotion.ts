@@ -13,6 +13,7 @@ const DECLINED = /^Declined by peer (\S+)/m;
 
 const BECAME_PRIMARY = /(role|peer)\( \w+ -> Primary \)/;
 const OTHER_CHANGE = /peer\( Primary -> |conn\( Connected -> |-> Connected \)/;
+const DATA_CHANGE = /(disk|pdsk|quorum)\( \w+ -> /;
 
 /** Lost peers that have to be fenced before this host may become Primary. */
 export const unfencedPeers = ({ resource }: Case): readonly ConnectionSnapshot[] =>
@@ -23,21 +24,33 @@ export const unfencedPeers = ({ resource }: Case): readonly ConnectionSnapshot[]
       connection.peerDevices.some(({ info }) => info.disk > DiskState.Outdated),
   );
 
+const lacksData = (subject: Case): boolean =>
+  subject.resource.devices.some(
+    (one) => one.info.disk !== DiskState.UpToDate && goodPeers(subject, one.volume).length === 0,
+  );
+const lacksQuorum = ({ resource }: Case): boolean => resource.devices.some((one) => !one.info.hasQuorum);
+
+/** This host's states showed no obstacle, and have not changed since: the UUIDs or the quorum of its peers were the cause. */
+function isRefusedForPeers(subject: Case, refused: JournalRequest): boolean {
+  const { events, resource, at } = subject;
+  if (refused.code !== StateCode.NoUpToDateDisk && refused.code !== StateCode.NoQuorum) return false;
+  if (lacksData(subject) || lacksQuorum(subject)) return false;
+  if (resource.devices.every((one) => one.info.disk === DiskState.UpToDate)) return false;
+  return isRecent(refused, at) && isLater(events, refused, lastLine(events, DATA_CHANGE));
+}
+
 function stillHolds(subject: Case, refused: JournalRequest): boolean {
   const { events, resource, at } = subject;
-  const { devices, info } = resource;
   if (!isLater(events, refused, lastLine(events, BECAME_PRIMARY))) return false;
   switch (refused.code) {
     case StateCode.NoUpToDateDisk:
-      return devices.some(
-        (one) => one.info.disk !== DiskState.UpToDate && goodPeers(subject, one.volume).length === 0,
-      );
+      return lacksData(subject) || isRefusedForPeers(subject, refused);
     case StateCode.NoQuorum:
-      return devices.some((one) => !one.info.hasQuorum);
+      return lacksQuorum(subject) || isRefusedForPeers(subject, refused);
     case StateCode.PrimaryNop:
       return unfencedPeers(subject).length > 0;
     case StateCode.DeviceInUse:
-      return info.failIo;
+      return resource.info.failIo;
     default:
       // A request that was not understood is no state of the resource.
       if (refused.code > 0) return false;
@@ -48,9 +61,9 @@ function stillHolds(subject: Case, refused: JournalRequest): boolean {
 
 function wayOut(
   subject: Case,
-  code: number,
-  texts: string,
+  refused: JournalRequest,
 ): { readonly now: string; readonly steps: readonly Step[] } {
+  const { code, infoTexts } = refused;
   const { name, connections } = subject.resource;
   const rival = connections.find(({ info }) => info.role === Role.Primary);
   const take = { command: drbdadm('primary', name), effect: 'tries again; overwrites nothing' };
@@ -66,7 +79,7 @@ function wayOut(
         take,
       ],
     };
-  const decliner = DECLINED.exec(texts)?.[1];
+  const decliner = DECLINED.exec(infoTexts.join('\n'))?.[1];
   if (decliner !== undefined)
     return {
       now: '',
@@ -93,6 +106,11 @@ function wayOut(
         askCluster(subject),
       ],
     };
+  if (isRefusedForPeers(subject, refused))
+    return {
+      now: 'This host has no UpToDate disk, so it depends on the disks of its peers.',
+      steps: [askCluster(subject)],
+    };
   if (code === StateCode.NoUpToDateDisk)
     return { now: 'A promotion needs UpToDate data: solve the problem of the disk first.', steps: [] };
   return { now: '', steps: [take] };
@@ -103,7 +121,7 @@ export function promotionFindings(subject: Case): readonly Finding[] {
   if (resource.info.role === Role.Primary) return [];
   const refused = lastRequest(sinceDown(events), ['primary'], false);
   if (refused === undefined || !stillHolds(subject, refused)) return [];
-  const { now, steps } = wayOut(subject, refused.code, refused.infoTexts.join('\n'));
+  const { now, steps } = wayOut(subject, refused);
   const reason = stateCodeText(refused.code) ?? `error ${refused.code}`;
   const more = refused.infoTexts.join(' ').trim();
   return [
