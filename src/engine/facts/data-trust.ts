@@ -144,7 +144,10 @@ export function isOtherThanExposed(peerDevice: PeerDevice, peerDisk: DiskState):
   return !standsForExposed(device, uuids.currentUuid);
 }
 
-/** While we have no quorum, others may have gone on without our last UUID. So only a UUID that our data have had is older. */
+/**
+ * While we have no quorum, another Primary may have written without ever receiving our exposed UUID. So the peer's UUID is certainly older
+ * only if it is in the history of our data.
+ */
 function mayBeNewerThanExposed(peer: PeerDevice): boolean {
   const { device, peerUuid } = peer;
   if (hasNewerUuidThan(peer, device.exposedUuid)) return true;
