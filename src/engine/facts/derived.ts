@@ -138,7 +138,7 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
 export const isSyncTarget = (repl: number): boolean =>
   repl === ReplicationState.SyncTarget || repl === ReplicationState.PausedSyncT;
 /** A resync with us as source: running or paused. */
-export const isSyncSource = (repl: ReplicationState): boolean =>
+export const isSyncSource = (repl: number): boolean =>
   repl === ReplicationState.SyncSource || repl === ReplicationState.PausedSyncS;
 /** A requested full sync is being prepared. */
 export const isStartingSync = (repl: number): boolean =>
@@ -155,7 +155,7 @@ export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
 export const isOrBecomesAnyTarget = (repl: ReplicationState): boolean =>
   isOrBecomesSyncTarget(repl) || repl === ReplicationState.WFSyncUUID;
 
-export const isOrBecomesSyncSource = (repl: ReplicationState): boolean =>
+export const isOrBecomesSyncSource = (repl: number): boolean =>
   isSyncSource(repl) || repl === ReplicationState.WFBitMapS || repl === ReplicationState.Ahead;
 /** The peer is sent P_OUT_OF_SYNC in place of our writes, unless it has reported Inconsistent (`shouldReplicate`). */
 export const getsBitsOnly = (repl: ReplicationState): boolean =>

@@ -12,7 +12,13 @@ import {
   isStale,
   mayReturnToUpToDate,
 } from '../facts/data-trust';
-import { actsAsEstablished, isInResync, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import {
+  actsAsEstablished,
+  isInResync,
+  isOrBecomesSyncSource,
+  isOrBecomesSyncTarget,
+  peerSays,
+} from '../facts/derived';
 import { whoLacksWrites } from '../facts/equal-uuids';
 import { missesOnePrimary } from '../facts/far-primaries';
 import { hasStableSource } from '../facts/stable-source';
@@ -61,13 +67,15 @@ export const dueResyncs = (device: Device): DueResync[] => [
     .map((peer) => ({ peer, kind: 'one-sided' as const, patience: PATIENCE_OF_CONSISTENT })),
 ];
 
-/** The peer still reports Established in our resync. Only for udrbd under protocol C: otherwise its P_STATE may be late, or never sent. */
-const isOneSided = (peer: PeerDevice): boolean =>
-  (peer.now.repl === ReplicationState.SyncSource ||
-    (peer.now.repl === ReplicationState.WFBitMapT && peer.session.peerBitmap.isAwaited)) &&
-  actsAsEstablished(peer.session.lastReplState) &&
-  peer.connection.options.protocol === 'C' &&
-  peerSays(peer, OWN_UUID_FLAGS);
+/** The peer has not reported its side of our resync. Only for udrbd under protocol C: otherwise its P_STATE may be late, or never sent. */
+function isOneSided(peer: PeerDevice): boolean {
+  if (peer.connection.options.protocol !== 'C' || !peerSays(peer, OWN_UUID_FLAGS)) return false;
+  const { lastReplState, peerBitmap } = peer.session;
+  const isIdle = actsAsEstablished(lastReplState);
+  // The source of an earlier resync need not have reported its end.
+  if (peer.now.repl === ReplicationState.SyncSource) return isIdle || isOrBecomesSyncSource(lastReplState);
+  return peer.now.repl === ReplicationState.WFBitMapT && peerBitmap.isAwaited && isIdle;
+}
 
 // --- out-of-sync bits between two disks with the same current UUID
 
