@@ -36,6 +36,11 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
 const wasLostWithUnflushed = ({ known, device }: PeerDevice): boolean =>
   isSetTo(known.unflushedUuid, device.exposedUuid);
 
+/** Another disk may have lost completed writes of this Primary, and has our current UUID, so it may have resynced the peer since. */
+export const mayHaveTakenOlderBlocks = (peer: PeerDevice): boolean =>
+  peer.resource.isPrimary &&
+  peer.device.peerDevices.some((other) => other !== peer && wasLostWithUnflushed(other));
+
 /** The peer has sent P_NEG_ACK, or was lost with unflushed writes in its cache. */
 export const hasLostWrites = (peer: PeerDevice): boolean =>
   peer.refusedWrite !== undefined || (!isConnected(peer.connection) && wasLostWithUnflushed(peer));

@@ -5,6 +5,7 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { mayHaveTakenOlderBlocks } from '../facts/unflushed-writes';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
@@ -62,7 +63,7 @@ export function syncHandshake(
   if (divergesByMissedUuids(view, compared)) return 'retry';
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
-  if (strategy.kind === 'no-sync' && !attach && wouldClearItsBits(view, decision)) {
+  if (strategy.kind === 'no-sync' && !attach && needsItsBitsNow(view, decision)) {
     askForPeersBits(view);
     return 'retry';
   }
@@ -189,13 +190,14 @@ function withoutFullSync(view: View, compared: Decision): Decision {
   if (isSource(strategy)) setBitmapUuidWithHistory(peerDevice.device, peerDevice.peerNodeId, peer.current);
   return { rule: compared.rule, strategy };
 }
-/** The peer considers both disks equal, and would then clear its out-of-sync bits for us. */
-function wouldClearItsBits(
+/** The peer's out-of-sync bits for us cannot wait for a later resync: a flush would count on those blocks, or the peer would clear the bits. */
+function needsItsBitsNow(
   { peerDevice, peer, peerBits, peerDisk, peerRole, ownDisk }: View,
   { rule }: Decision,
 ): boolean {
   if (peerBits === 0 || peerDevice.data.wantsPeersBits || rule === 'just-created-both') return false;
   if (ownDisk < DiskState.Outdated || peerDisk < DiskState.Outdated) return false;
+  if (ownDisk === DiskState.UpToDate && mayHaveTakenOlderBlocks(peerDevice)) return true;
   // Two disks that are attached at the same moment are compared outside a handshake, where KEEPS_BITS is not sent.
   const keepsBits = peerDevice.inHandshake ? UUID_FLAG.KEEPS_BITS : OWN_UUID_FLAGS;
   return (peer.flags & keepsBits) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);

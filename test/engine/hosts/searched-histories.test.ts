@@ -5,6 +5,11 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks', 'manager b; slow-disk c 0.9,; hold b a, 5.9 ms; power-off c; resize b; write,; up c'],
+  [
+    'three-disks-client-linstor',
+    'luck 13168; lag a d 7.7 control,; slow-disk b 0.53,; lag b a 20 control,; lag d c 4.9,; slow-helpers a 250; slow-helpers b 44; unplug d b, 39 ms; crash c; resize c',
+  ],
   ['three-disks-client-linstor', 'throttle 1; kill d; invalidate-remote c b; fail c'],
   ['four-disks-two-copies', 'cut b a; isolate c; cut a d; power-off b; up b'],
   [

@@ -1,7 +1,8 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
 import { DiskState } from '../../../control/contract/states';
 import { isDetached, isStale } from '../../facts/data-trust';
-import { actsAsEstablished } from '../../facts/derived';
+import { actsAsEstablished, getsEstablished } from '../../facts/derived';
+import { hasThirdNode } from '../../facts/equal-uuids';
 import { ceases } from '../../facts/transitions';
 import { hasUnsent } from '../../facts/unflushed-writes';
 import { sameUuid } from '../../model/lineage';
@@ -52,6 +53,18 @@ export function resendRequests(connection: Connection): void {
  */
 const startsAfresh = (peer: PeerDevice): boolean =>
   peer.device.backing === undefined && !holdsOtherData(peer) && !hasUnsent(peer);
+
+/** A third disk may have resynced older blocks to a peer while it was away. So what it had made durable is written again, if we still can. */
+export function noteReturnedPeer(peer: PeerDeviceChange): void {
+  const { device, peerNodeId } = peer.peerDevice;
+  if (!getsEstablished(peer) || !hasThirdNode(peer.peerDevice)) return;
+  const wasDurable = ({ okMask, leftMask, barrierMask }: WriteRequest): boolean =>
+    ((okMask | leftMask) & ~barrierMask & bitOf(peerNodeId)) !== 0;
+  const retained = device.io.retained.find(wasDurable);
+  if (retained !== undefined) resendFrom(retained);
+  for (const request of writesOf(device))
+    if (!request.completed && wasDurable(request)) request.enter('restarts');
+}
 
 /** The disk that a peer attaches need not be the one that has acknowledged these writes. */
 export function noteAttachedDisk(peer: PeerDeviceChange): void {

@@ -17,7 +17,7 @@ import { completeConfirmed, completionWithheld } from './complete-write';
 import { noteUuidConfirmed } from './confirm-uuid';
 import { forgetUnflushed, loseRequests } from './lost-peer-writes';
 import { followOwnCache } from './own-cache';
-import { noteAttachedDisk, noteNewTarget, resendRequests } from './resend-writes';
+import { noteAttachedDisk, noteNewTarget, noteReturnedPeer, resendRequests } from './resend-writes';
 import { restartAllWrites, reviewRetainedWrites } from './retained-writes';
 import { reviewHeldForUuid } from './retained-data';
 
@@ -28,6 +28,7 @@ export function stateCommitted(change: StateChange): void {
   change.devices.forEach(followOwnCache);
   change.devices.forEach(stopWaitingForWrites);
   for (const { peers } of change.devices) peers.forEach(forgetUnflushed);
+  for (const { peers } of change.devices) peers.forEach(noteReturnedPeer);
   if (isSuspended(change, 'old')) for (const link of change.links) settleRetainedWrites(change, link);
   if (change.resource.devices.filter(reviewHeldForUuid).length > 0) restartAllWrites(change.resource);
   reviewRetainedWrites(change.resource);
