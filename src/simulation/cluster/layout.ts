@@ -33,6 +33,8 @@ export interface Layout {
   readonly promisesAvailability?: boolean;
   /** As in drbdd, a Primary waits a moment for a peer that may only be restarting. */
   readonly awaitsRestarts?: boolean;
+  /** No node is promoted while a Primary that it has lost is still running, as where an administrator decides. */
+  readonly awaitsPrimary?: boolean;
   /** Default: 1. */
   readonly volumes?: number;
   /** The seed of delays, torn writes and intermittent errors. Without it nothing is left to chance. */

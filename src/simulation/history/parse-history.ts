@@ -67,6 +67,7 @@ function loadOf(words: readonly string[]): Load {
 function managedSetting(line: string): Partial<Layout> | undefined {
   const [name, ...words] = line.split(' ');
   if (line === 'promise availability') return { promisesAvailability: true };
+  if (line === 'no-take-over') return { awaitsPrimary: true };
   if (line === 'await-restarts') return { awaitsRestarts: true };
   if (/^(luck|volumes) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
   return name === 'load' ? { load: loadOf(words) } : undefined;

@@ -4,6 +4,7 @@ import { subsetsOf } from './availability';
 import { hasThrottledResync } from './health';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
+import { waitsForPrimary } from './promoter';
 
 const isWell = ({ alive, machine, hasBadDisk, absence }: ManagedNode): boolean =>
   alive && !machine.isFrozen && !hasBadDisk && absence === undefined;
@@ -22,6 +23,7 @@ const holdsUpOthers = ({ toUndo, disks, device }: ManagedNode): boolean =>
 export function stalledFailOver(cluster: ManagedCluster): string | undefined {
   const { nodes, nodesWithDisks, layout, manager } = cluster;
   if (layout.promisesAvailability !== true || manager.isStopped) return undefined;
+  if (cluster.nodes.some(waitsForPrimary)) return undefined;
   if (nodes.some(holdsUpOthers) || hasThrottledResync(cluster)) return undefined;
   const isServed = nodes.some(({ application }) => application.isServing);
   // Disks that hear of a Primary and have no link to it are Outdated by design.

@@ -24,6 +24,10 @@ function mayPromote({ device, layout }: ManagedNode): boolean {
   );
 }
 
+export const waitsForPrimary = (node: ManagedNode): boolean =>
+  node.cluster.layout.awaitsPrimary === true &&
+  node.peers.some((peer) => peer.alive && peer.isPrimary && !node.isEstablished(peer));
+
 export class Promoter {
   /** False while an operator has taken over. */
   isOn = false;
@@ -61,6 +65,7 @@ export class Promoter {
       if (this.isStopped) this.cluster.availability.release(node);
       if (this.isStopped || application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
     } else if (this.isStopped) return;
+    else if (waitsForPrimary(node)) this.lookAt(node, 15 * TURN);
     else if (this.waitsForPeers(node) || this.waitsForRestart(node)) this.lookAt(node, 10 * TURN);
     else if (mayPromote(node) && !this.cluster.fenceAgent.bans.has(node)) this.promote(node);
   }

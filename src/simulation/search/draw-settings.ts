@@ -41,5 +41,7 @@ export function drawSettings(
     ...(random.chance(0.1) ? ['volumes 2'] : []),
     ...(random.chance(0.7) ? [`load ${load.join(' ')}`] : []),
     ...(random.chance(0.25) ? ['csums-alg crc32c'] : []),
+    // After a take-over, no suspended Primary resumes.
+    ...(random.split('manager').chance(0.25) ? ['no-take-over'] : []),
   ];
 }
