@@ -7,7 +7,7 @@ import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { NO_NODES, nodesIn, nodesOf } from '../node-mask';
-import { missesOnePrimary } from './far-primaries';
+import { missesFarWrites } from './far-primaries';
 
 /** The disk is detached, or will be as soon as its last request has finished. */
 export const isDetached = (disk: DiskState): boolean =>
@@ -39,7 +39,7 @@ export const isSetTo = (recorded: bigint, uuid: bigint): boolean =>
  * resynced first. A diskless Secondary's exposed UUID counts too, if this disk does not know it.
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
-  if (holdsOlderData(node, side) || missesOnePrimary(node.device.resource)) return false;
+  if (holdsOlderData(node, side) || missesFarWrites(node.device.resource)) return false;
   if (hasSeenNewerData(node, side) || primaryUsesOtherData(node, side)) return false;
   return !node.peers.some(
     ({ peerDevice, link, [side]: { pdsk } }) =>

@@ -3,7 +3,8 @@
  * that cannot reach each other may both have quorum: the one with the higher node id gives it up.
  */
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
-import { directlyConnected, type Resource } from '../model/objects';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { directlyConnected, type PeerDevice, type Resource } from '../model/objects';
 import { type OpenChange } from '../model/state-change';
 import { complement, NO_NODES, type NodeMask } from '../node-mask';
 
@@ -39,6 +40,18 @@ export const awaitsPrecedence = ({ now, usesQuorum, twopc, connections }: Resour
 export const missesPrimary = ({ next }: Resource): boolean =>
   next.role !== Role.Primary && next.farPrimaries !== NO_NODES;
 
-/** We get the writes of one Primary and miss those of another, although the first reports itself stable. */
-export const missesOnePrimary = (resource: Resource): boolean =>
-  missesPrimary(resource) && resource.connections.some(({ next }) => next.peerRole === Role.Primary);
+/**
+ * We miss the writes of a far Primary, although some peer may report itself stable. That peer is a second Primary, or it does not see our
+ * other peer, which gets those writes and counts our vote for them.
+ */
+export const missesFarWrites = (resource: Resource): boolean =>
+  missesPrimary(resource) &&
+  resource.connections.some(
+    ({ next, peerDevices }) => next.peerRole === Role.Primary || peerDevices.some(writesWithOurVote),
+  );
+
+const writesWithOurVote = ({ resource, next, uuids }: PeerDevice): boolean =>
+  resource.usesQuorum &&
+  next.pdsk === DiskState.UpToDate &&
+  uuids !== undefined &&
+  (uuids.flags & UUID_FLAG.STABLE) === 0n;

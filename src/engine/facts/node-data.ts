@@ -80,7 +80,7 @@ export const isKnownToBeOlder = ({ device, peerNodeId }: PeerDevice): boolean =>
 
 /** Within a transaction: every other disk is known to be behind ours. */
 export function isOnlyCurrentDisk(device: Device): boolean {
-  if (!hasOwnData(device)) return false;
+  if (!hasOwnData(device) && device.now.disk !== DiskState.Negotiating) return false;
   const superblock = superblockOf(device);
   return otherNodes(device).every((node) => {
     const peer = device.peerDeviceOf(node);

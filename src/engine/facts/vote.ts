@@ -59,12 +59,15 @@ export function uuidToVoteFor(device: Device): bigint {
       : vote.uuid;
   if (resource.isPrimary) return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
   const primary = peerDevices.find(isWorkingPrimary);
+  if (primary !== undefined) return uuidOfWrites(primary) || vote.uuid;
   const isInUse = (peer: PeerDevice): boolean =>
     peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);
   const isNewer = (peer: PeerDevice): boolean =>
     servesData(peer) && (vote.uuid === 0n || (isInUse(peer) && (knowsVote(peer) || isVoteVoid(device))));
-  const heard = primary === undefined ? peerDevices.find(isNewer)?.uuids?.currentUuid : uuidOfWrites(primary);
-  return heard || vote.uuid;
+  const peers = peerDevices.filter(isNewer);
+  // They may not see each other, and one may have our vote on behalf of a Primary that we do not reach.
+  const newest = peers.find(({ peerUuid }) => !peers.some((other) => hasNewerUuidThan(other, peerUuid)));
+  return (newest ?? peers[0])?.peerUuid || vote.uuid;
 }
 
 /**

@@ -20,7 +20,7 @@ import {
   peerSays,
 } from '../facts/derived';
 import { whoLacksWrites } from '../facts/equal-uuids';
-import { missesOnePrimary } from '../facts/far-primaries';
+import { missesFarWrites } from '../facts/far-primaries';
 import { hasStableSource } from '../facts/stable-source';
 import { reportsUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
@@ -142,7 +142,7 @@ const isThirdNodeFirst = (peer: PeerDevice): boolean =>
 function dueByDisks(device: Device): DueResync[] {
   const { disk } = device.now;
   if (!isStale(disk) && disk !== Consistent) return [];
-  if (device.lastResync === 'failed' || missesOnePrimary(device.resource)) return [];
+  if (device.lastResync === 'failed' || missesFarWrites(device.resource)) return [];
   if (!device.peerDevices.every(bringsNothing)) return [];
   const node = committedDevice(device);
   const sources = node.peers.filter((peer) => isStableSource(node, peer)).map(({ peerDevice }) => peerDevice);

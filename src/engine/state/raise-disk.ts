@@ -1,12 +1,12 @@
 /** The one place where our disk becomes UpToDate, on evidence that it holds every completed write. Lint and an invariant enforce that. */
 import { DiskState } from '../../control/contract/states';
 import { isUnknownTo, mayBeUpToDate, mayReturnToUpToDate, primaryUsesOtherData } from '../facts/data-trust';
-import { missesOnePrimary } from '../facts/far-primaries';
+import { missesFarWrites } from '../facts/far-primaries';
 import { type Device } from '../model/objects';
 import { type DeviceChange, openChange } from '../model/state-change';
 
 const allowsReturn = (node: DeviceChange): boolean => mayReturnToUpToDate(node, 'new');
-const seesAllPrimaries = ({ device }: DeviceChange): boolean => !missesOnePrimary(device.resource);
+const seesAllPrimaries = ({ device }: DeviceChange): boolean => !missesFarWrites(device.resource);
 /** A diskless peer exposes a UUID that our disk never had. It may have been Primary until a moment ago. */
 const missesExposedUuid = ({ device, peers }: DeviceChange): boolean =>
   peers.some((peer) => peer.new.pdsk === DiskState.Diskless && isUnknownTo(device, peer.peerDevice.peerUuid));

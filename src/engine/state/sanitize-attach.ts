@@ -1,8 +1,10 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { diskStateFromMetadata, holdsOlderData, isUnknownTo } from '../facts/data-trust';
+import { atMostOutdated } from '../facts/derived';
 import { missesPrimary } from '../facts/far-primaries';
-import { type PeerDevice } from '../model/objects';
+import { isOnlyCurrentDisk } from '../facts/node-data';
+import { type Device, type PeerDevice } from '../model/objects';
 import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 import { raiseDisk } from './raise-disk';
 import { isPeerStable } from './sanitize-disk';
@@ -52,6 +54,10 @@ export function settleAttachNegotiation(node: OpenDeviceChange, notes: Transacti
   }
 }
 
+/** As the two-phase commit of this attach would have decided, had the disk been there (note-far-primaries.ts). */
+const isOutdatedByFarPrimary = (device: Device): boolean =>
+  device.resource.usesQuorum && missesPrimary(device.resource) && !isOnlyCurrentDisk(device);
+
 function negotiatedDisk(node: OpenDeviceChange, partners: readonly OpenPeerDeviceChange[]): DiskState {
   if (partners.some((peer) => resultOf(peer) === ReplicationState.WFBitMapT))
     // The peer with this Primary's data was lost meanwhile, and the source that remains is older.
@@ -64,8 +70,11 @@ function negotiatedDisk(node: OpenDeviceChange, partners: readonly OpenPeerDevic
     (peer) => peer.new.pdsk === DiskState.UpToDate && resultOf(peer) !== ReplicationState.WFBitMapS,
   );
   // The meta-data decide, unless this Primary has already written elsewhere what this disk lacks (9.1).
-  if (good.length === 0)
-    return holdsOlderData(node, 'new') ? DiskState.Detaching : diskStateFromMetadata(node, 'new');
+  if (good.length === 0) {
+    if (holdsOlderData(node, 'new')) return DiskState.Detaching;
+    const stored = diskStateFromMetadata(node, 'new');
+    return isOutdatedByFarPrimary(node.device) ? atMostOutdated(stored) : stored;
+  }
   // These peers get the writes of a Primary that we do not reach, as when we connect to them.
   if (missesPrimary(node.device.resource) && !good.some(isPeerStable)) return DiskState.Outdated;
   // A split brain is ignored while a Primary writes to that peer. The peer's data are the ones in use, so our disk is Outdated.

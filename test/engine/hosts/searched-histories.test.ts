@@ -5,6 +5,11 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks-client-linstor', 'no-take-over; slow-disk b 49,; hold d c; hold d b,; unplug a b'],
+  [
+    'three-disks-client',
+    'no-take-over; lag d b 46 data,; hold d c; cut d a,; unplug b c,; unplug b a; detach a; heal b c; attach a',
+  ],
   ['three-disks', 'manager b; slow-disk c 0.9,; hold b a, 5.9 ms; power-off c; resize b; write,; up c'],
   [
     'three-disks-client-linstor',

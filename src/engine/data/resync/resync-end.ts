@@ -6,7 +6,7 @@ import { flushBefore } from '../../disk/meta-data-writer';
 import { hasNewerUuidThan } from '../../facts/data-trust';
 import { isConnected, isSyncSource, peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
-import { missesOnePrimary } from '../../facts/far-primaries';
+import { missesFarWrites } from '../../facts/far-primaries';
 import { syncAgain } from '../../handshake/resync-after-unstable';
 import { lineageOf, remembers, reportsUuid } from '../../model/lineage';
 import { outOfSyncBits } from '../../model/meta-data';
@@ -75,7 +75,7 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
   }
   noteUnstableSource(peerDevice);
   const stable =
-    (!run.isSourceUnstable || hasItFromStableSource(peerDevice)) && !missesOnePrimary(device.resource);
+    (!run.isSourceUnstable || hasItFromStableSource(peerDevice)) && !missesFarWrites(device.resource);
   const newDisk = peerDevice.now.pdsk;
   const clean = run.failed === 0;
   noteResyncEnd(device, { clean, stable });
