@@ -35,6 +35,7 @@ import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '
 import { requestPing } from '../send/keep-alive';
 import { countAsVoter, noteNeighbourConnect } from '../state/members';
 import { afterDeferred, changeState } from '../state/transaction';
+import { whenAll } from '../when-all';
 import { addOwnPrimary } from './check-primaries';
 import { beginHandshake, endSession } from './exchange';
 import { hangsTooLongFor, leaveIfDiskHangs } from './hanging-disk';
@@ -118,9 +119,16 @@ export function askToRetry(from: Connection, packet: Prepare): void {
 function onDuplicate(running: RemoteTransaction, from: Connection): void {
   logLine(from, 'info', `Duplicate prepare for remote state change ${running.packet.tid}`);
   if (!running.parents.includes(from)) running.parents.push(from);
-  if (running.answered !== undefined) return reply(from, running.packet, running.answered, running.outcome);
+  // This neighbour may have sent a new current UUID first, and takes the reply as proof that we have stored our vote for it.
+  const answer = (type: ReplyType): void =>
+    whenAll(
+      from.resource.devices,
+      ({ vote }, done) => vote.whenStored(done),
+      () => from.link.up && reply(from, running.packet, type, running.outcome),
+    );
+  if (running.answered !== undefined) return answer(running.answered);
   const own = REPLY_OF[running.own];
-  if (own !== undefined && !joiningPeer(running)) reply(from, running.packet, own, running.outcome);
+  if (own !== undefined && !joiningPeer(running)) answer(own);
   running.votes.set(from, 'yes');
   answerIfReady(running);
 }

@@ -43,5 +43,9 @@ export function drawSettings(
     ...(random.chance(0.25) ? ['csums-alg crc32c'] : []),
     // After a take-over, no suspended Primary resumes.
     ...(random.split('manager').chance(0.25) ? ['no-take-over'] : []),
+    // A second client is another route for two-phase commits.
+    ...(layout.includes('manager d') && random.split('clients').chance(0.25)
+      ? ['hosts 5', 'diskless e']
+      : []),
   ];
 }

@@ -5,6 +5,7 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks-client-linstor', 'hosts 5; diskless e; manager e; down c; cut b e, until change 3; pull b'],
   ['three-disks-client-linstor', 'no-take-over; slow-disk b 49,; hold d c; hold d b,; unplug a b'],
   [
     'three-disks-client',
