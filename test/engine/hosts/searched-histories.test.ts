@@ -5,6 +5,10 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  [
+    'tiebreaker',
+    'manager b; volumes 2; load; power-off b, 1.3 ms; up b, until change 5; fail b volume 1, until change 2; slow-disk b 96,',
+  ],
   ['three-disks-client-linstor', 'hosts 5; diskless e; manager e; down c; cut b e, until change 3; pull b'],
   ['three-disks-client-linstor', 'no-take-over; slow-disk b 49,; hold d c; hold d b,; unplug a b'],
   [
