@@ -153,9 +153,8 @@ function isNeededWithoutDisk(device: Device): boolean {
 function dataByReports(peer: PeerDevice, reports: readonly PeerUuids[]): NodeData {
   if (servesData(peer)) return 'current';
   const reported = reports.map((report) => reportedBitmapUuid(report, peer.peerNodeId));
-  const isBehind = (uuid: bigint): boolean => readBitmapUuid(uuid) === 'behind';
-  if (!wantsBitmap(peer)) return reported.every(isBehind) ? 'older' : 'none';
-  return reported.every((uuid) => provesOlder(uuid, peer.device.exposedUuid)) ? 'older' : 'maybe-current';
+  if (reported.every((uuid) => provesOlder(uuid, peer.device.exposedUuid))) return 'older';
+  return wantsBitmap(peer) ? 'maybe-current' : 'none';
 }
 
 /** The peer was lost, or lost its disk, and may have the exposed UUID. A sync target reports its source's UUID, and may have it by now. */
@@ -173,12 +172,11 @@ function wasLastSeenOnCurrent(peer: PeerDevice): boolean {
 function mayOwnDiskBeCurrent(device: Device, report: PeerUuids): boolean {
   const { exposedUuid, resource } = device;
   const isExposed = (uuid: bigint): boolean => uuid !== 0n && standsForExposed(device, uuid);
-  const reported = reportedBitmapUuid(report, resource.nodeId);
-  if (readBitmapUuid(reported) !== 'behind') return true;
+  if (!provesOlder(reportedBitmapUuid(report, resource.nodeId), exposedUuid)) return true;
   // The peer may not have stored the end of a resync, so its bitmap UUID proves nothing of a disk that we have not read since our start.
   const seen = [currentUuidOf(device), device.known.lastDiskUuid];
   const isUnread = !device.hasWritten && seen.every((uuid) => uuid === 0n);
-  return (isUnread || seen.some(isExposed)) && !sameUuid(reported, exposedUuid);
+  return isUnread || seen.some(isExposed);
 }
 
 // --- the disk that a Primary has lost

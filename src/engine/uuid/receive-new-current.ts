@@ -95,9 +95,7 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   storeVote(device);
   const primary = connection.now.peerRole === Role.Primary;
   // Only a UUID that has just changed is taken, not one that the Primary created on its own disk before ours was attached.
-  // A node that connected without a UUID has taken ours, and its report of that may follow its promotion.
-  const hasTakenOurs = peerDevice.peerUuid === 0n && sameUuid(uuid, currentUuidOf(device));
-  const begins = !reportsUuid(peerDevice, uuid) && !hasTakenOurs;
+  const begins = !reportsUuid(peerDevice, uuid);
   // A disk that is not UpToDate lacks earlier writes, so it must not take the UUID. A diskless Secondary takes it only if it reaches a disk.
   const follows =
     device.backing === undefined
