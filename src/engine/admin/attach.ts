@@ -144,9 +144,8 @@ function takeBackCurrentDisk(device: Device, backing: BackingDevice): void {
   const former = superblock.currentUuid;
   if (exposedUuid !== 0n && !sameUuid(exposedUuid, former)) {
     setCurrentUuid(device, exposedUuid);
-    // A peer that was lost meanwhile may have the previous exposed UUID, so that enters the history too.
-    for (const uuid of new Set([former, device.known.exposedUuidPredecessor || former]))
-      pushHistory(device, uuid);
+    // A peer that was lost meanwhile may have a previous exposed UUID, so these enter the history too.
+    for (const uuid of new Set([former, ...device.known.exposedUuidPredecessors])) pushHistory(device, uuid);
     noteRelabelled(device, former);
   }
   superblock.flags = (superblock.flags | DeviceFlag.WAS_UP_TO_DATE) >>> 0;

@@ -3,7 +3,7 @@ import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { lineageOf, remembers, sameUuid } from '../model/lineage';
 import { superblockOf } from '../model/meta-data';
 import { type Device } from '../model/objects';
-import { currentUuidOf } from './data-trust';
+import { currentUuidOf, isSetTo } from './data-trust';
 
 /** `KnownUuids.unusedUuids`, if the exposed UUID is still one of them. */
 export function chainOf({ exposedUuid, known: { unusedUuids } }: Device): readonly bigint[] {
@@ -15,6 +15,9 @@ export function skippedUuids(device: Device): readonly bigint[] {
   const chain = chainOf(device);
   return chain.slice(chain.findIndex((uuid) => sameUuid(uuid, device.exposedUuid)) + 1);
 }
+
+export const precedesExposed = ({ known }: Device, uuid: bigint): boolean =>
+  known.exposedUuidPredecessors.some((predecessor) => isSetTo(predecessor, uuid));
 
 /** The UUIDs that stand for the data which this node exposes. */
 export const equivalentUuids = (device: Device): readonly bigint[] => [

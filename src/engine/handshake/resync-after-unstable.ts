@@ -57,8 +57,8 @@ function waitNoLonger(peerDevice: PeerDevice): void {
 function upgradeWithoutResync(peerDevice: PeerDevice): void {
   const { device, now, resource } = peerDevice;
   if (!mayReturnToUpToDate(committedDevice(device), 'new')) return;
-  // There was nothing to resync with an UpToDate peer, so we have the current data.
-  if (device.now.disk === DiskState.Consistent && now.pdsk === DiskState.UpToDate) settle(device);
+  // An UpToDate peer has nothing newer, and sends no dagtag for a Primary that only we have lost.
+  if (now.pdsk === DiskState.UpToDate) settle(device);
   if (device.now.disk !== DiskState.Outdated || now.pdsk < DiskState.Consistent) return;
   // The disk becomes UpToDate by the resync of these blocks instead.
   const awaitsBlocks = peerDevice.connection.capabilities.resyncsEqualUuids && outOfSyncBits(peerDevice) > 0;

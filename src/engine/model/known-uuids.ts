@@ -2,7 +2,8 @@
 import { complement, NO_NODES, type NodeMask } from '../node-mask';
 
 export class KnownUuids {
-  exposedUuidPredecessor = 0n;
+  /** What a peer may have until it stores the UUID that we last created without a disk; oldest first. */
+  exposedUuidPredecessors: readonly bigint[] = [];
   /** Without a disk: the last UUID under which a write completed, and those created since. See uuid/unused-uuids.ts. */
   unusedUuids: readonly bigint[] = [];
   /** The current UUID of the disk that this device had last; 0 = none. */

@@ -132,8 +132,9 @@ function newCurrentWithoutDisk(device: Device): boolean {
   if (resource.now.role !== Role.Primary || !device.peerDevices.some(servesData)) return false;
   if (!needsNewCurrentUuid(device)) return true;
   startNewEpoch(resource);
-  for (const uuid of takeUuidsToAnnounce(device)) tellOfCurrent(device, uuid);
-  exposeNewUuid(device, ports.random.u64());
+  const unused = takeUuidsToAnnounce(device);
+  for (const uuid of unused) tellOfCurrent(device, uuid);
+  exposeNewUuid(device, ports.random.u64(), unused);
   noteNewCurrentUuid(device);
   logLine(device, 'info', `sending new current UUID: ${hex16(device.exposedUuid)}`);
   actions.newUuidAnnounced(device);

@@ -2,11 +2,10 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { isSetTo } from '../facts/data-trust';
 import { actsAsEstablished, hasDisk, isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
-import { skippedUuids } from '../facts/unused-uuid';
+import { precedesExposed, skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -95,11 +94,10 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
  */
 function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
   const { device, now } = peer;
-  const { exposedUuidPredecessor } = device.known;
   if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
   // These UUIDs belong to a handshake, or to a disk that the peer is attaching.
   if (!hasDisk(now)) return false;
-  return reportsUuid(peer, device.exposedUuid) && isSetTo(exposedUuidPredecessor, received.currentUuid);
+  return reportsUuid(peer, device.exposedUuid) && precedesExposed(device, received.currentUuid);
 }
 
 /**

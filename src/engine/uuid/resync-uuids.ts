@@ -3,6 +3,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, hasNewerUuidThan } from '../facts/data-trust';
 import { peerMayLackWrites } from '../facts/equal-uuids';
+import { precedesExposed } from '../facts/unused-uuid';
 import { lineageOf, relationTo, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf } from '../model/meta-data';
 import { type PeerDevice } from '../model/objects';
@@ -134,5 +135,5 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   );
   if (!(mayBeBasis || device.peerDevices.some(mayHaveIt)) || device.peerDevices.some(namesIt)) return false;
   if (uuid === UUID_JUST_CREATED || reportsUuid(source, uuid)) return false;
-  return hasNewerUuidThan(source, uuid) || sameUuid(uuid, device.known.exposedUuidPredecessor);
+  return hasNewerUuidThan(source, uuid) || precedesExposed(device, uuid);
 }

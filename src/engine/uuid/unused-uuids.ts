@@ -23,11 +23,11 @@ import { pushHistory, setBitmapUuid, setCurrentUuid } from './stored-uuids';
 
 // --- without a disk
 
-export function exposeNewUuid(device: Device, created: bigint): void {
-  const predecessor = (device.known.exposedUuidPredecessor = device.exposedUuid);
+export function exposeNewUuid(device: Device, created: bigint, announced: readonly bigint[]): void {
+  const chain = chainOf(device).length > 0 ? chainOf(device) : [device.exposedUuid];
+  device.known.exposedUuidPredecessors = [...chain, ...announced];
   setExposedUuid(device, created);
-  const goesOn = device.known.unusedUuids.some((uuid) => sameUuid(uuid, predecessor));
-  device.known.unusedUuids = [...(goesOn ? device.known.unusedUuids : [predecessor]), device.exposedUuid];
+  device.known.unusedUuids = [...chain, device.exposedUuid];
 }
 
 /** A write has completed, or a peer has stored the exposed UUID: it can no longer be withdrawn. */
@@ -40,7 +40,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   const text = `No write has completed under ${hex16(device.exposedUuid)}, going on from ${hex16(uuid)}`;
   logLine(device, 'info', text);
   setExposedUuid(device, uuid);
-  device.known.exposedUuidPredecessor = 0n;
+  device.known.exposedUuidPredecessors = [];
   // A peer that still remembers the unused UUID as ours would never become UpToDate again.
   for (const peer of establishedPeers(device))
     if (peer.reportedDisk !== DiskState.UpToDate)

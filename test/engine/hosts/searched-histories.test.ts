@@ -5,6 +5,11 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks-linstor', 'no-take-over; refuse-writes a,; isolate a; heal a b; lag b a 0.49,; mend a'],
+  [
+    'two-disks-client-both',
+    'load flushes=0.03 reads=0.4 sectors=12; throttle 1, 1 ms; wait, 9.6 ms; hold c b; down c',
+  ],
   [
     'tiebreaker',
     'manager b; volumes 2; load; power-off b, 1.3 ms; up b, until change 5; fail b volume 1, until change 2; slow-disk b 96,',
