@@ -69,9 +69,11 @@ const lettersOf = (nodes: readonly ManagedNode[]): string => nodes.map(({ letter
 
 const withDisks = (nodes: readonly ManagedNode[]): ManagedNode[] =>
   nodes.filter(({ layout }) => !layout.diskless);
-/** A majority of the disks needs no diskless node. */
-const isMajority = (some: readonly ManagedNode[], all: readonly ManagedNode[]): boolean =>
-  2 * some.length > all.length || 2 * withDisks(some).length > withDisks(all).length;
+/** Diskless nodes only break a tie between the disks. */
+function isMajority(some: readonly ManagedNode[], all: readonly ManagedNode[]): boolean {
+  const lead = 2 * withDisks(some).length - withDisks(all).length;
+  return lead === 0 ? 2 * some.length > all.length : lead > 0;
+}
 
 /** `flushedVolume`: undefined while the write is not flushed, when no majority has to know of it. */
 function takenForCurrent(
