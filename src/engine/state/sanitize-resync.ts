@@ -43,13 +43,12 @@ export function selectSyncTarget(node: OpenDeviceChange): void {
 
 /** A sync source pauses while it is a sync target itself, or while the resync is suspended for another reason. */
 export function pauseSyncSource(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
-  const newlySource = goesTo(peer, 'repl', ReplicationState.SyncSource);
-  if (newlySource && node.peers.some((other) => isSyncTarget(other.new.repl)))
+  if (!isSyncSource(peer.new.repl)) return;
+  const isTarget = node.peers.some((other) => isSyncTarget(other.new.repl));
+  if (isTarget && goesTo(peer, 'repl', ReplicationState.SyncSource))
     peer.new.resyncSuspOtherConnection = true;
-  if (isSyncSource(peer.new.repl))
-    peer.new.repl = resyncSuspended(peer.new, node.new)
-      ? ReplicationState.PausedSyncS
-      : ReplicationState.SyncSource;
+  const isPaused = isTarget || resyncSuspended(peer.new, node.new);
+  peer.new.repl = isPaused ? ReplicationState.PausedSyncS : ReplicationState.SyncSource;
 }
 
 /** S14: a full sync from one peer makes the other peers wait as sources. */
