@@ -32,6 +32,7 @@ import {
 import {
   attachesEquivalentData,
   disklessHandshake,
+  exposeUuidOf,
   isOutvoted,
   isOvertakenBy,
   staysOlder,
@@ -227,6 +228,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     announced.disk >= DiskState.Negotiating &&
     device.now.disk >= DiskState.Negotiating;
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
+    if (exposeUuidOf(peerDevice)) return 'retry';
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');
     noteVolumeRefusal(peerDevice, 'not-exposed-data');
     if (hasNewerUuidThan(peerDevice, device.exposedUuid) || isOutvoted(peerDevice))

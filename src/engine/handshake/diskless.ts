@@ -29,12 +29,8 @@ export function disklessHandshake(
   logLine(peerDevice, 'info', `peer's current UUID: ${hex16(peer)}`);
   if (uuids === undefined) return peerDisk;
   if (refuseLostWrites(peerDevice, peerDisk)) return 'retry';
-  if (peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice, peer)) {
-    if (servesForExposed(peerDevice, peer)) exposeEquivalent(device, peer);
-    else if (device.hasData) return DiskState.Outdated;
-    // The peer has compared with the UUID that we exposed before.
-    return 'retry';
-  }
+  if (peerDisk >= DiskState.Outdated && hasEquivalentUuid(peerDevice))
+    return exposeUuidOf(peerDevice) || !device.hasData ? 'retry' : DiskState.Outdated;
   if (peerDisk !== DiskState.UpToDate) {
     if (isOvertakenBy(peerDevice, peerDisk)) yieldToNewerData(peerDevice);
     return resource.now.role === role ? peerDisk : 'retry';
@@ -73,25 +69,33 @@ export function disklessHandshake(
 export const isOutvoted = ({ resource, device, session }: PeerDevice): boolean =>
   resource.isPrimary && !device.now.haveQuorum && session.peerQuorate;
 
-const hasEquivalentUuid = ({ device }: PeerDevice, peer: bigint): boolean =>
+const hasEquivalentUuid = ({ device, peerUuid: peer }: PeerDevice): boolean =>
   !sameUuid(peer, device.exposedUuid) && equivalentUuids(device).some((uuid) => sameUuid(uuid, peer));
 
 /**
  * The peer has every completed write, unless it refused one, or was lost with unflushed writes whose only other copy was our disk (a
  * Primary that never had a disk still retains those). While we have accessible data, we only move forward to a withdrawn UUID.
  */
-function servesForExposed({ device, known, refusedWrite }: PeerDevice, peer: bigint): boolean {
+function servesForExposed(peerDevice: PeerDevice): boolean {
+  const { device, known, refusedWrite, peerUuid: peer } = peerDevice;
+  if (!hasEquivalentUuid(peerDevice)) return false;
   if (refusedWrite === 'completed' || (known.unflushedUuid !== 0n && !device.options.intentionalDiskless))
     return false;
   return !device.hasData || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
+}
+
+/** Goes on from the peer's UUID, if that stands for our data. True: the handshake must be repeated, as the peer has compared with the other. */
+export function exposeUuidOf(peerDevice: PeerDevice): boolean {
+  if (!servesForExposed(peerDevice)) return false;
+  exposeEquivalent(peerDevice.device, peerDevice.peerUuid);
+  return true;
 }
 
 /** The peer attaches a disk with a UUID equivalent to the exposed one. Only a handshake can switch the exposed UUID to it. */
 export function attachesEquivalentData(peerDevice: PeerDevice, peerDisk: DiskState): boolean {
   const { device, now, uuids } = peerDevice;
   if (!isDetached(device.now.disk) || now.pdsk > DiskState.Negotiating) return false;
-  if (uuids === undefined || peerDisk < DiskState.Outdated) return false;
-  return hasEquivalentUuid(peerDevice, uuids.currentUuid) && servesForExposed(peerDevice, uuids.currentUuid);
+  return uuids !== undefined && peerDisk >= DiskState.Outdated && servesForExposed(peerDevice);
 }
 
 /** A Primary without any data meets a disk with a newer current UUID. That disk cannot become UpToDate while we are Primary. */

@@ -5,6 +5,12 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks-client-io-error', 'hosts 5; diskless e; replace b, until packet 4; isolate a b'],
+  ['two-disks-client', 'lag b a 16 data,; force-disconnect c a; hang b; kill c'],
+  [
+    'four-disks-linstor',
+    'manager b; slow-disk a 3.7,; lag c d 1,; throttle 400; kill d; resize-clean a; slow-disk b 4,',
+  ],
   ['three-disks-linstor', 'no-take-over; refuse-writes a,; isolate a; heal a b; lag b a 0.49,; mend a'],
   [
     'two-disks-client-both',
