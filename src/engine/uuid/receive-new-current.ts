@@ -127,11 +127,13 @@ function outdateIfBehind(device: Device, uuid: bigint): void {
 }
 /** Our disk gets the writes under the Primary's present UUID, but does not have all earlier ones yet. */
 function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask): void {
-  const { device } = primary;
-  const uuid = primary.session.primaryWorksOn;
+  const { device, session } = primary;
+  const uuid = session.primaryWorksOn;
+  // The Primary has withdrawn any earlier successor of `from`.
+  session.createdDuringSync = session.createdDuringSync.filter((one) => !sameUuid(one.from, from));
   if (primary.now.repl < ReplicationState.Established || hasNode(weakNodes, device.resource.nodeId)) return;
   if (!device.peerDevices.some(({ now }) => isSyncTarget(now.repl))) return;
-  primary.session.createdDuringSync.push({ from, uuid, weak: weakNodes | nodeBit(primary.peerNodeId) });
+  session.createdDuringSync.push({ from, uuid, weak: weakNodes | nodeBit(primary.peerNodeId) });
 }
 /**
  * A resync has given us the UUID of `source`. If a diskless Primary has replaced it meanwhile, and writes to both of
