@@ -7,6 +7,7 @@ import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { mayHaveTakenOlderBlocks } from '../facts/unflushed-writes';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
+import { resolvedCurrent } from '../facts/own-uuids';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
@@ -160,7 +161,9 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   // A kernel module would not try again.
   if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.usesQuorum;
-  if (isSaid(UUID_FLAG.SYNC_TARGET)) return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
+  // Our resync may have begun since we sent our flags, if this peer answers our attach late.
+  if (isSaid(UUID_FLAG.SYNC_TARGET) || resolvedCurrent(peerDevice.device, peerDevice).syncTarget)
+    return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
   if (attach || rule !== 'history-both') return false;
   // One of the two has withdrawn the other's UUID, and the next resync or promotion gives it a later one.
   const isFormer = (one: ComparedNode, other: ComparedNode): boolean =>

@@ -5,6 +5,14 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  [
+    'four-disks-client-two-copies',
+    'lag d b 65 data,; slow-helpers d 1300; refuse-writes a; refuse-writes b; crash c, until c: disk(; mend a,; mend b',
+  ],
+  [
+    'two-disks-client-io-error',
+    'luck 82485; load seed=436 burst=40 later=6 think=100 flushes=0.03 reads=0.1 sectors=40; slow-disk a 21,; lag a b 2.6 data,; lag a c 2.2,; slow-disk b 5.7,; lag b c 2.1 data,; lag c b 1.4 control,; wait, 29 ms; replace b, 47 ms; fail a; mend a,; fail a; mend a,; slow-disk a 20,',
+  ],
   ['three-disks-client-io-error', 'hosts 5; diskless e; replace b, until packet 4; isolate a b'],
   ['two-disks-client', 'lag b a 16 data,; force-disconnect c a; hang b; kill c'],
   [
