@@ -37,8 +37,8 @@ export function reconcile(device: Device): readonly Waiting[] {
   const now = scheduler.now();
   const waiting = dueResyncs(device).map((due) => {
     const known = before?.waiting.find((other) => isSame(other.due, due));
-    const bits = outOfSyncBits(due.peer);
-    // The wait begins again while the bits become fewer: a third node is still reporting what is in sync.
+    const bits = due.kind === 'one-sided' ? 0 : outOfSyncBits(due.peer);
+    // The wait begins again while the bits become fewer: a third node is still reporting what is in sync. That ends no one-sided resync.
     const since = known === undefined || bits < known.bits || due.patience === Infinity ? now : known.since;
     return Object.assign(known ?? {}, { due, since, bits });
   });
