@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'two-disks-client-io-error',
+    'load writers=4 burst=40 think=1 eager=1 flushes=0.4 reads=0.4; slow-disk a 9.5,; invalidate-remote a b, 43 ms; reset a c, until completion 4; unplug a c',
+  ],
+  [
     'five-disks',
     'manager b; luck 54374; slow-disk a 3.5,; lag a b 7.1 data,; lag a c 20 data,; lag a d 5.1 data,; lag a e 21 data,; slow-disk b 1.7,; lag b a 56,; lag b c 14 data,; jitter b c 15,; lag b d 13 control,; lag b e 54 data,; jitter b e 61,; slow-disk c 1.9,; lag c a 47,; lag c b 16 control,; lag c d 15 data,; lag c e 9.4 data,; jitter c e 12,; slow-disk d 1.7,; lag d a 75 control,; lag d b 52,; lag d c 17 data,; lag d e 7.8,; slow-disk e 1.7,; lag e a 8.7,; lag e b 9.5,; lag e c 20 control,; jitter e c 30,; lag e d 7.6 control,; fail e, until change 7; crash b,; mend e,; slow-disk e 0.73,; write,; wait, until change 10; wait, 70 ms; resize-clean a, until disk-operation 2',
   ],

@@ -54,16 +54,20 @@ export function resendRequests(connection: Connection): void {
 const startsAfresh = (peer: PeerDevice): boolean =>
   peer.device.backing === undefined && !holdsOtherData(peer) && !hasUnsent(peer);
 
-/** A third disk may have resynced older blocks to a peer while it was away. So what it had made durable is written again, if we still can. */
+/**
+ * While a peer was away, a resync may have undone writes: on that peer those that it had made durable, and on its sync target those that it
+ * lacks. They are written again to all, if we still can.
+ */
 export function noteReturnedPeer(peer: PeerDeviceChange): void {
   const { device, peerNodeId } = peer.peerDevice;
   if (!getsEstablished(peer) || !hasThirdNode(peer.peerDevice)) return;
-  const wasDurable = ({ okMask, leftMask, barrierMask }: WriteRequest): boolean =>
-    ((okMask | leftMask) & ~barrierMask & bitOf(peerNodeId)) !== 0;
-  const retained = device.io.retained.find(wasDurable);
+  const bit = bitOf(peerNodeId);
+  const mayBeUndone = ({ okMask, leftMask, barrierMask, partialMask }: WriteRequest): boolean =>
+    ((barrierMask & bit) === 0 ? (okMask | leftMask) & bit : partialMask & ~bit) !== 0;
+  const retained = device.io.retained.find(mayBeUndone);
   if (retained !== undefined) resendFrom(retained);
   for (const request of writesOf(device))
-    if (!request.completed && wasDurable(request)) request.enter('restarts');
+    if (!request.completed && mayBeUndone(request)) request.enter('restarts');
 }
 
 /** The disk that a peer attaches need not be the one that has acknowledged these writes. */
