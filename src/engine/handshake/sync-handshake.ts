@@ -164,12 +164,13 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   // Our resync may have begun since we sent our flags, if this peer answers our attach late.
   if (isSaid(UUID_FLAG.SYNC_TARGET) || resolvedCurrent(peerDevice.device, peerDevice).syncTarget)
     return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
-  if (attach || rule !== 'history-both') return false;
+  if (rule !== 'history-both') return false;
+  const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
+  if (attach) return bothSay(UUID_FLAG.INCONSISTENT);
   // One of the two has withdrawn the other's UUID, and the next resync or promotion gives it a later one.
   const isFormer = (one: ComparedNode, other: ComparedNode): boolean =>
     other.history.some((uuid) => sameUuid(uuid, one.current));
   if (usesQuorum && isFormer(self, peer) && isFormer(peer, self)) return true;
-  const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
   if (bothSay(UUID_FLAG.STABLE)) return bothSay(UUID_FLAG.INCONSISTENT);
   // Their common Primary has not resolved the split brain, so quorum decides now.
   if (isSplitBrain(strategy) && sharesPrimary(view) && sideByQuorum(view) !== 'undecided') return false;

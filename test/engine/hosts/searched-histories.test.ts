@@ -5,6 +5,7 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['three-disks-io-error', 'throttle 1; remove c; add c; refuse-writes b; unplug a c; mend b'],
   [
     'two-disks-client-io-error',
     'load writers=4 burst=40 think=1 eager=1 flushes=0.4 reads=0.4; slow-disk a 9.5,; invalidate-remote a b, 43 ms; reset a c, until completion 4; unplug a c',
