@@ -44,7 +44,7 @@ function chosenSteps(given) {
 
 /** .ci/run installs and fetches what the tests need. */
 function passes(name) {
-  const env = { ...process.env, ...suites[name].release, CI: 'true', UDRBD_RELEASE: '1' };
+  const env = { ...process.env, CI: 'true', UDRBD_RELEASE: '1' };
   const words = ['--only', 'node', 'scripts/run-suite.cjs', name, '--as-step'];
   return spawnSync(path.join(root, '.ci/run'), words, { env, stdio: 'inherit' }).status === 0;
 }

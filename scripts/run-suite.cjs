@@ -13,6 +13,7 @@ const { addRun, hashOfPrograms } = require('./evidence/records.cjs');
 const suites = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
+const isRelease = process.env.UDRBD_RELEASE !== undefined;
 const OUTSIDE = Object.values(suites).flatMap(({ needs }) => needs ?? []);
 
 function tally(run, suite, line) {
@@ -29,7 +30,12 @@ async function execute(name, suite, words) {
   const [program, ...rest] = suite.command;
   const child = spawn(program, [...rest, ...files, ...words], {
     cwd: root,
-    env: { ...process.env, ...(suite.files && { UDRBD_SUITE: name }), ...suite.env },
+    env: {
+      ...process.env,
+      ...(suite.files && { UDRBD_SUITE: name }),
+      ...suite.env,
+      ...(isRelease && suite.release),
+    },
     stdio: ['inherit', 'pipe', 'pipe'],
   });
   const run = { status: 1, cases: 0, skipped: 0, lacks: [] };
@@ -78,7 +84,7 @@ async function main([name, ...given]) {
   const isRecorded = words.length === 0 && (isStep || suite.ci !== undefined);
   const hash = isRecorded ? attempt(() => hashOfPrograms(root, suite.uses)) : undefined;
   const run = await execute(name, suite, words);
-  const isWhole = process.env.UDRBD_RELEASE !== undefined || suite.part === undefined;
+  const isWhole = isRelease || suite.part === undefined;
   const times = { ended: Date.now(), seconds: Math.round(process.uptime()) };
   if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run, ...times }, suite.uses));
   return run.status;

@@ -5,7 +5,7 @@
 //   cases     the lines of output that count passed cases, and what a case is
 //   ci        the lane of .ci/run that has it; `nice` is its niceness there
 //   part      what runs without UDRBD_RELEASE, as in CI, if that is not all
-//   release   variables that only the release check sets
+//   release   variables that UDRBD_RELEASE adds
 //   isRandom  each run has new seeds, so a later pass does not cancel a failure
 //   uses      all files that it runs, if that is not the whole product: only a change of these opens the step again
 //   needs     the variable that names files from outside the repository
@@ -89,7 +89,7 @@ module.exports = {
   splits: { what: 'a quarter of an hour of splits after which the majority falls apart', ...searchFor(900, '--splits') },
   soak: {
     what: 'two hours of faults, reloads and crashes on real daemons', ...inBand('test/soak'), isRandom: true,
-    release: { UDRBD_SOAK_SECONDS: '3600' },
+    part: 'a few minutes', release: { UDRBD_SOAK_SECONDS: '3600' },
   },
   drbd9: { what: "the kernel's DRBD 9 as the peer", ...inBand('test/kernel-peer/[^/]+$'), needs: 'UDRBD_KERNEL_MODULES' },
   piraeus: { what: 'the chart under the real Piraeus', ...inBand('test/kubernetes/cluster/piraeus'), needs: 'UDRBD_PIRAEUS' },
