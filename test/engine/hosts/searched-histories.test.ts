@@ -5,6 +5,10 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  [
+    'four-disks-linstor',
+    'manager b; luck 30433; load seed=72 burst=40 later=6 think=1 blocks=4; csums-alg crc32c; slow-disk d 46,; wait, 0.44 ms; detach b; crash a, until change 4; attach b, until change 2; kill d; write',
+  ],
   ['three-disks-io-error', 'throttle 1; remove c; add c; refuse-writes b; unplug a c; mend b'],
   [
     'two-disks-client-io-error',

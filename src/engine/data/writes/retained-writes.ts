@@ -3,8 +3,8 @@
  * 10.6). If they must not be resent or would block a resync, they leave the transfer log early, and restart when I/O resumes.
  */
 import { DiskState } from '../../../control/contract/states';
-import { actsAsEstablished, isConnected, isSync } from '../../facts/derived';
-import { type Connection, type Resource } from '../../model/objects';
+import { actsAsEstablished, isConnected, isSync, isSyncTarget } from '../../facts/derived';
+import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { completionWithheld } from './complete-write';
 import { loseRequests, writeAgain } from './lost-peer-writes';
 
@@ -16,17 +16,14 @@ export function reviewRetainedWrites(resource: Resource): void {
 }
 
 /** Quorum returns only when a resync ends, and the resync waits for every write in the transfer log: a deadlock. */
-const holdUpResync = ({ now, requiresCopies, devices }: Resource): boolean =>
-  now.suspQuorum &&
-  requiresCopies &&
-  devices.some(
-    ({ hasData, peerDevices }) =>
-      hasData &&
-      peerDevices.some(
-        ({ now: { repl, pdsk } }) =>
-          isSync(repl) || (actsAsEstablished(repl) && pdsk === DiskState.Inconsistent),
-      ),
-  );
+const holdUpResync = ({ now, devices }: Resource): boolean =>
+  now.suspQuorum && devices.some(({ hasData, peerDevices }) => hasData && peerDevices.some(delaysQuorum));
+
+/** A sync target counts as no copy, and connects to no disk with a UUID that it has missed (handshake/sync-handshake.ts). */
+const delaysQuorum = ({ resource, now: { repl, pdsk } }: PeerDevice): boolean =>
+  resource.requiresCopies
+    ? isSync(repl) || (actsAsEstablished(repl) && pdsk === DiskState.Inconsistent)
+    : isSyncTarget(repl);
 
 /** A peer that was given up counts as UpToDate again: it has to get every write that has not completed. */
 export function restartAllWrites(resource: Resource): void {
