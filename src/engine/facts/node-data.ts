@@ -7,10 +7,10 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { isOlder, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf, unusedBitmapIndex } from '../model/meta-data';
-import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type Device, ownNode, type PeerDevice, type PeerDeviceState, wantsBitmap } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { bitOf, complement, hasNode, nodesIn } from '../node-mask';
-import { currentUuidOf, isRealUuid, isSetTo, standsForExposed } from './data-trust';
+import { currentUuidOf, isDetached, isRealUuid, isSetTo, standsForExposed } from './data-trust';
 import { hasYetToConfirmUuid } from './unflushed-writes';
 import { skippedUuids } from './unused-uuid';
 import { actsAsEstablished, getsBitsOnly } from './derived';
@@ -27,6 +27,10 @@ export type NodeData =
 
 export const hasOwnData = ({ now, backing }: Device): boolean =>
   now.disk === DiskState.UpToDate && backing !== undefined;
+
+/** A connection says nothing about a disk that is detached. */
+export const isDiskAbsent = ({ repl, pdsk }: PeerDeviceState): boolean =>
+  repl === ReplicationState.Off || isDetached(pdsk);
 
 export const needsNewCurrentUuid = (device: Device): boolean =>
   hasOwnData(device) ? isNeededOnDisk(device) : isNeededWithoutDisk(device);
@@ -110,10 +114,11 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
   const { bitmapUuid } = slotOf(superblockOf(device), node);
   if (peer === undefined || bitmapUuid === 0n || peer.bitmapSlot < 0) return false;
   if (!follows(peer) && sameUuid(peer.known.reportedUuid.uuid, currentUuid)) return true;
-  if (peer.now.repl !== ReplicationState.Off) return false;
+  if (!isDiskAbsent(peer.now)) return false;
   if (outOfSyncBits(peer) === 0 && isOlder(bitmapUuid, currentUuid)) return true;
   return device.peerDevices.some(
     (other) =>
+      other !== peer &&
       actsAsEstablished(other.now.repl) &&
       reportsUuid(other, currentUuid) &&
       !provesOlder(reportedBitmapUuid(other.uuids, node), currentUuid),
@@ -122,7 +127,7 @@ function mayHaveCaughtUp(device: Device, node: number): boolean {
 
 /** An absent disk that is in sync according to our meta-data: no write may complete without it. */
 export const isAbsentAndInSync = ({ device, now, slot, bitmapSlot }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Off && bitmapSlot >= 0 && hasOwnData(device) && slot?.bitmapUuid === 0n;
+  isDiskAbsent(now) && bitmapSlot >= 0 && hasOwnData(device) && slot?.bitmapUuid === 0n;
 
 // --- without an UpToDate disk of our own: from the peers' UUIDs
 

@@ -6,7 +6,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
-import { hasOwnData } from '../facts/node-data';
+import { hasOwnData, isDiskAbsent } from '../facts/node-data';
 import { mayHaveEndedResync } from '../facts/absent-disk';
 import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
@@ -68,7 +68,7 @@ function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
   if (uuids === undefined || !sameUuid(uuids.currentUuid, currentUuidOf(device))) return NO_NODES;
   const hasCaughtUp = ({ now, bitmapSlot, slot, peerNodeId: node }: PeerDevice): boolean =>
     node !== peerNodeId &&
-    now.repl === ReplicationState.Off &&
+    isDiskAbsent(now) &&
     bitmapSlot >= 0 &&
     slot?.bitmapUuid !== 0n &&
     uuids.bitmapUuids[node] === 0n;
@@ -114,8 +114,7 @@ function mayWorkOnOurData(
  * that returns with our UUID may have done so already, and missed the end of that resync.
  */
 function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean {
-  if (change.new.role !== Role.Primary || now.repl !== ReplicationState.Off || !wantsBitmap(peerDevice))
-    return false;
+  if (change.new.role !== Role.Primary || !isDiskAbsent(now) || !wantsBitmap(peerDevice)) return false;
   const { device } = peerDevice;
   const joining = change.links
     .filter((link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown)

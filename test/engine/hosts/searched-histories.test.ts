@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'three-disks-io-error',
+    'manager b; volumes 2; load later=2 flushes=0.15; detach a,; write,; reset a b, until partial-write 1; attach a, until disk-operation 10; reset b c',
+  ],
+  [
     'four-disks-linstor',
     'manager b; luck 30433; load seed=72 burst=40 later=6 think=1 blocks=4; csums-alg crc32c; slow-disk d 46,; wait, 0.44 ms; detach b; crash a, until change 4; attach b, until change 2; kill d; write',
   ],
