@@ -122,16 +122,17 @@ function compareDifferent(comparison: Comparison): Decision {
   if (isStillBlank(peer, self)) return decide('just-created-peer', source('set-bitmap'));
   const common =
     upToZero(self.history).some((uuid) => inHistory(uuid, upToZero(peer.history))) ||
-    hasLeftAt(self, peer) ||
-    hasLeftAt(peer, self);
+    shareFormerUuid(self, peer);
   return decide('history-both', { kind: common ? 'split-brain-disconnect' : 'unrelated-data' });
 }
-/** The bitmap UUID of `node` for `other` is in the history of `other`: related data. A kernel module compares only the two histories. */
-function hasLeftAt(node: ComparedNode, other: ComparedNode): boolean {
-  const uuid = bitmapUuidFor(node, other);
-  const isReal = readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, UUID_JUST_CREATED);
-  return isReal && inHistory(uuid, other.history) && [node, other].every((one) => has(one, OWN_UUID_FLAGS));
-}
+/** A UUID enters the history only when it is no node's bitmap UUID any more. A kernel module compares only the two histories. */
+const shareFormerUuid = (node: ComparedNode, other: ComparedNode): boolean =>
+  [node, other].every((one) => has(one, OWN_UUID_FLAGS)) &&
+  formerUuids(node).some((uuid) => inHistory(uuid, formerUuids(other)));
+const formerUuids = ({ history, bitmap }: ComparedNode): bigint[] =>
+  [...history, ...bitmap].filter(
+    (uuid) => readBitmapUuid(uuid) === 'behind' && !sameUuid(uuid, UUID_JUST_CREATED),
+  );
 /** The node's initial sync has not ended, and only that sync's source knows its UUID. A kernel module calls that unrelated data. */
 const isStillBlank = (node: ComparedNode, other: ComparedNode): boolean =>
   has(node, UUID_FLAG.INCONSISTENT) &&
