@@ -37,8 +37,12 @@ export type AfterUuids = 'nothing' | 'resync-after-unstable' | 'resync-diskless-
 export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): AfterUuids {
   const { device } = peerDevice;
   const { host } = device.resource;
+  // The transaction below consumes GOT_STABLE.
+  const { flags } = received;
+  const has = (flag: bigint): boolean => (flags & flag) !== 0n;
   if (sameUuid(received.currentUuid, device.exposedUuid)) {
-    if (skippedUuids(device).length === 0) noteUsed(device);
+    // A sync target reports the UUID that it expects its source to have, which no disk may have stored.
+    if (!has(UUID_FLAG.SYNC_TARGET) && skippedUuids(device).length === 0) noteUsed(device);
     host.actions.newUuidStored(peerDevice);
   }
   noteReportedUuid(peerDevice, received);
@@ -51,9 +55,6 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   // The peer uses its own disk, so the exposed UUID from its last P_CURRENT_UUID is out of date.
   if (peerDevice.now.pdsk === DiskState.UpToDate) noteExposedByPeer(peerDevice, 0n);
 
-  // The transaction below consumes GOT_STABLE.
-  const { flags } = received;
-  const has = (flag: bigint): boolean => (flags & flag) !== 0n;
   let updated = false;
   const leftBehind = has(UUID_FLAG.NEW_DATAGEN) && isLeftBehind(peerDevice, received.nodeMask);
   if (announcedBacking(device) !== undefined) {

@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'two-disks-client-io-error',
+    'load flushes=0.03; lag b c 1.6 data,; jitter b c 1,; verify a b; wait, 0.23 ms; reload c, until completion 1; wait, 2 ms; crash b, until c: quorum(; wait, 0.92 ms; hang a',
+  ],
+  [
     'three-disks-io-error',
     'manager b; volumes 2; load later=2 flushes=0.15; detach a,; write,; reset a b, until partial-write 1; attach a, until disk-operation 10; reset b c',
   ],
