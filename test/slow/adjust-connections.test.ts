@@ -30,6 +30,13 @@ test('connect behind a disconnect that is not over; the last request counts', as
   expect((await connecting).exitCode).toBe(0);
 });
 
+test('adjust behind a disconnect that is not over connects again', async () => {
+  cluster.editConfig('net {', 'handlers { disconnected "sleep 6"; } net {');
+  await cluster.run(0, 'drbdadm', 'disconnect', 'r0');
+  await cluster.run(0, 'drbdadm', 'adjust', 'r0');
+  await cluster.untilDisks(0, 'UpToDate/UpToDate');
+});
+
 test('verify starts on either side when both know the algorithm', async () => {
   cluster.editConfig('protocol C;', 'protocol C; verify-alg crc32c;');
   for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');

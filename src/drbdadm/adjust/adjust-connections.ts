@@ -110,6 +110,7 @@ export function compareConnection(
     newPaths: recreate ? paths : paths.filter((path) => !present.has(pathKey(pathAddresses(path)))),
     deletedPaths: recreate ? [] : deletedPaths,
     disconnect: !recreate && isolating && !isStandAlone(running),
-    connect: recreate || isolating || isStandAlone(running),
+    // Disconnecting ends in StandAlone, and the daemon postpones a connect until then.
+    connect: recreate || isolating || isStandAlone(running) || running.connectionState === 'Disconnecting',
   };
 }

@@ -1,6 +1,6 @@
 /** One host of a managed cluster. */
 import { type ControlRequest } from '../../control/contract/requests';
-import { DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type EnginePorts } from '../../engine/ports';
 import { peerDeviceDefaults } from '../../options/option-values';
 import { type Done, isDone, Node } from '../cluster/node';
@@ -72,8 +72,9 @@ export class ManagedNode extends Node {
   adjust(): void {
     const missing = this.peers.filter((peer) => this.viewOf(peer) === undefined);
     const newPeers = this.forAllVolumes(missing.flatMap((peer) => this.newPeer(peer)));
-    const connect = (): void =>
-      this.runAll(this.peers.filter((peer) => this.standsAlone(peer)).map((peer) => connectRequest(peer)));
+    const isLeft = (peer: Node): boolean =>
+      this.standsAlone(peer) || this.viewOf(peer)?.cstate === ConnectionState.Disconnecting;
+    const connect = (): void => this.runAll(this.peers.filter(isLeft).map((peer) => connectRequest(peer)));
     this.runAll(newPeers, () => this.attach(connect));
   }
 

@@ -6,6 +6,10 @@ import { playStep, withCluster } from '../../../src/simulation/managed/play-mana
 
 test.each([
   [
+    'five-disks-linstor',
+    'manager b; luck 51953; volumes 2; load writers=8 burst=16 later=2 flushes=0.03 reads=0.4 overlaps=1 sectors=12; hang b,; hang d, until change 1; remove c, until partial-write 2; mend b,; wait, until partial-write 1; mend d,; wait, until partial-write 2; add c',
+  ],
+  [
     'two-disks-client-io-error',
     'load flushes=0.03; lag b c 1.6 data,; jitter b c 1,; verify a b; wait, 0.23 ms; reload c, until completion 1; wait, 2 ms; crash b, until c: quorum(; wait, 0.92 ms; hang a',
   ],
