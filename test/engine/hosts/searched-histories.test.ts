@@ -5,6 +5,7 @@ import { playHistory } from '../../../src/simulation/history/play-history';
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
 
 test.each([
+  ['two-disks-client-both', 'lag b a 20,; hang b, until disk-operation 2; hang a; mend b,; mend a'],
   [
     'five-disks-linstor',
     'manager b; luck 51953; volumes 2; load writers=8 burst=16 later=2 flushes=0.03 reads=0.4 overlaps=1 sectors=12; hang b,; hang d, until change 1; remove c, until partial-write 2; mend b,; wait, until partial-write 1; mend d,; wait, until partial-write 2; add c',

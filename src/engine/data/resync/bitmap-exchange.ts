@@ -127,9 +127,12 @@ function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { connection, resource } = peerDevice;
   const { life } = connection.io;
   resource.after(PATIENCE_MILLISECONDS, () => {
-    const waits = peerDevice.session.lastReplState === ReplicationState.WFBitMapS;
-    if (!waits || life !== connection.io.life || !actsAsEstablished(peerDevice.now.repl)) return;
-    reconnectBecause(peerDevice, 'The peer waits for our bitmap in vain');
+    const { session, now } = peerDevice;
+    if (session.lastReplState !== ReplicationState.WFBitMapS || life !== connection.io.life) return;
+    // We may have asked for a resync since, but the peer does not send its bitmap twice.
+    const waitsToo = now.repl === ReplicationState.WFBitMapT && session.peerBitmap.isAwaited;
+    if (waitsToo || actsAsEstablished(now.repl))
+      reconnectBecause(peerDevice, 'The peer waits for our bitmap in vain');
   });
 }
 
