@@ -10,6 +10,7 @@ import { resyncAfterNegotiation } from '../data/resync/new-storage';
 import { drainWrites } from '../data/writes/drain-writes';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';
 import { type BackingDevice } from '../disk/backing-device';
+import { absentNodes } from '../disk/superblock-writer';
 import { holdsOlderData } from '../facts/data-trust';
 import { hasUpToDatePeerDisk } from '../facts/derived';
 import { determineSize, sizeOfPeers } from '../facts/device-size';
@@ -207,11 +208,15 @@ function adoptMetadata(device: Device, backing: BackingDevice): ControlReply | u
 
 /**
  * A peer that was connected when this disk was last used, or has connected to this node since, may have been resynced and have quorum, so
- * it is a voter again (stricter than engine.md 3.1). One that had left before is not.
+ * it is a voter again (stricter than engine.md 3.1). So are those that had left, if a disk remained that may have made them UpToDate.
  */
-function doubtAbsentPeers({ vote }: Device, superblock: Superblock09): void {
+function doubtAbsentPeers({ vote, resource }: Device, superblock: Superblock09): void {
+  const hasRemained = ({ bitmapIndex }: PeerSlot09, node: number): boolean =>
+    bitmapIndex >= 0 && !hasNode(absentNodes(superblock), node);
+  const doubtsAll =
+    vote.doubtsAbsence || (resource.options.quorum !== 'all' && superblock.peers.some(hasRemained));
   for (const slot of superblock.peers)
-    if (vote.doubtsAbsence || (slot.flags & PeerFlag.CONNECTED) !== 0) slot.flags &= ~PeerFlag.OUTDATED;
+    if (doubtsAll || (slot.flags & PeerFlag.CONNECTED) !== 0) slot.flags &= ~PeerFlag.OUTDATED;
   if (vote.doubtsAbsence) superblock.flags &= ~DeviceFlag.HAVE_QUORUM;
 }
 

@@ -2,6 +2,7 @@
  * What has to be on stable storage whenever a write or a flush completes under protocol C (docs/architecture.md). Where that is broken,
  * some further faults lose the write, so the search does not have to hit upon them.
  */
+import { ConnectionState } from '../../control/contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
 import { hasNode } from '../../engine/node-mask';
 import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
@@ -123,6 +124,12 @@ function twoQuorums(primary: ManagedNode, disks: readonly Stored[], volume: numb
       : disks.filter((other) => other.node !== node && hasNode(absentNodes(superblock), other.node.nodeId));
   for (const one of disks.filter(saysUpToDate)) {
     const others = leftOutBy(one);
+    // A minority keeps quorum only while it stays together: a node counts all disks again when it attaches or loses quorum.
+    const isLost = (disk: Stored): boolean =>
+      disk !== one &&
+      !others.includes(disk) &&
+      disk.node.viewOf(one.node)?.cstate !== ConnectionState.Connected;
+    if (2 * others.length > disks.length && disks.some(isLost)) continue;
     for (const rival of others.filter(saysUpToDate)) {
       const votes = (node: ManagedNode): boolean =>
         node === rival.node ||

@@ -860,6 +860,12 @@ test.each([
     'five-disks',
     'luck 40878; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait, until completion 3; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; heal',
   ],
+  ['five-disks-linstor', 'jitter e b 6.7,; reload a, 34 ms; power-off a'],
+  [
+    'five-disks-linstor',
+    'jitter e b 6.7,; reload a, 34 ms; power-off a, until b: -> UpToDate; cut e b,; cut e c,; cut e d,; cut a b,; cut a c,; cut a e,; cut a d; pull a; up a; mend a,; slow-disk a 15000, until a: -> Attaching; heal a e, until a: -> Connected; slow-disk a 1, 60000 ms; wait',
+  ],
+  ['five-disks-linstor', 'jitter e b 6.7,; reload a, 34 ms; freeze a'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
