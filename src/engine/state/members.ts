@@ -42,12 +42,15 @@ export function setMembers(resource: Resource, members: NodeMask): void {
 
 /**
  * Step 6 of the pipeline (engine.md 2.2). The members become the reachable nodes on the coordinator, and on any node that has quorum after
- * the commit. Every node adds the peers that have just connected.
+ * the commit. Every node adds the peers that have just connected. One that gains quorum later adds the nodes that its neighbours reach: those
+ * are in no other partition, and still vote.
  */
 export function updateMembers(change: StateChange, options: ChangeOptions): void {
   const { resource } = change;
   const isQuorate = change.devices.every((node) => node.new.haveQuorum);
-  const members = (options.twopc !== true || isQuorate ? options.reachable : undefined) ?? resource.members;
+  const gainsQuorum = change.devices.some((node) => goesTo(node, 'haveQuorum', true));
+  const former = resource.members | (gainsQuorum ? resource.reachedByOthers : NO_NODES);
+  const members = (options.twopc !== true || isQuorate ? options.reachable : undefined) ?? former;
   const joining = change.links.filter((link) => goesTo(link, 'cstate', ConnectionState.Connected));
   const joined = nodesOf(joining.map(({ connection }) => connection));
   noteLeftDisks(resource, joined, false);

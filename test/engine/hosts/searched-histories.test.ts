@@ -866,6 +866,10 @@ test.each([
     'jitter e b 6.7,; reload a, 34 ms; power-off a, until b: -> UpToDate; cut e b,; cut e c,; cut e d,; cut a b,; cut a c,; cut a e,; cut a d; pull a; up a; mend a,; slow-disk a 15000, until a: -> Attaching; heal a e, until a: -> Connected; slow-disk a 1, 60000 ms; wait',
   ],
   ['five-disks-linstor', 'jitter e b 6.7,; reload a, 34 ms; freeze a'],
+  [
+    'two-disks-client-linstor',
+    'slow-disk a 46,; lag a c 39 data,; lag b a 39 data,; lag c a 8.1 data,; reload c, until packet 12; unplug c b, until partial-write 1; pull a volume 1',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
