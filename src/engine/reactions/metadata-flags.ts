@@ -7,6 +7,7 @@ import { markDirty, persistForQuorum, slotOf } from '../model/meta-data';
 import { wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
+import { agreesToBeOutdated } from '../twopc/store-outdated';
 
 const withFlag = (flags: number, flag: number, on: boolean): number =>
   (on ? flags | flag : flags & ~flag) >>> 0;
@@ -60,7 +61,11 @@ function deviceFlags(change: StateChange, node: DeviceChange, old: number): numb
   let flags = old;
   if (disk >= DiskState.Inconsistent) {
     flags = withFlag(flags, DeviceFlag.CONSISTENT, disk > DiskState.Inconsistent);
-    flags = withFlag(flags, DeviceFlag.WAS_UP_TO_DATE, disk > DiskState.Outdated);
+    flags = withFlag(
+      flags,
+      DeviceFlag.WAS_UP_TO_DATE,
+      disk > DiskState.Outdated && !agreesToBeOutdated(device.resource),
+    );
   } else if (hasPrimary(change) && node.peers.some((peer) => peer.new.pdsk === DiskState.UpToDate)) {
     flags = withFlag(flags, DeviceFlag.WAS_UP_TO_DATE, false);
   }

@@ -32,6 +32,13 @@ const leavesAsOutdated = (word: ChangeWord, own: 'disk' | 'peerDisk'): boolean =
   changedField(word, 'conn') === ConnectionState.Disconnecting &&
   changedField(word, own) === DiskState.Outdated;
 
+/** From our vote until the verdict, no other state change may store our disks as UpToDate. */
+export const agreesToBeOutdated = ({ usesQuorum, twopc: { remote } }: Resource): boolean =>
+  usesQuorum &&
+  remote?.affected !== undefined &&
+  remote.answered === 'P_TWOPC_YES' &&
+  leavesAsOutdated(remote.packet, 'peerDisk');
+
 /** The Primary has not heard yet that our disk is gone, which may return as UpToDate. */
 export const hasNoDiskToOutdate = ({ usesQuorum, devices }: Resource, word: ChangeWord): boolean =>
   usesQuorum &&

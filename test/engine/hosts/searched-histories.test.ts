@@ -936,6 +936,12 @@ test.each([
     'manager b; load seed=741 writers=4 burst=6 later=2 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=0 scatter=0.3 scattered=1; slow-disk b 96,; write,; invalidate c, until change 9; hang a, until disk-operation 29; wait, 44000 ms; idle; pull c; busy, until packet 1; mend c,; slow-disk c 83,',
     'b gets an I/O error because of an operation',
   ],
+  [
+    'a disk that has agreed to be Outdated stays so in its meta-data until the verdict',
+    'three-disks-linstor',
+    'lag a c 9.4 data,; reload a, until change 6; power-off a, 1.3 ms; crash b, 20 ms; up a',
+    undefined,
+  ],
 ])('%s', (_, layout, steps, outage) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBe(outage);
 });
