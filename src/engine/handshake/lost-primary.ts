@@ -211,6 +211,8 @@ function comparePositions(connection: Connection, lost: Connection, dagtag: numb
     if (offset === 0) return withoutResync(connection, lost, withDisks);
     direction = offset > 0 ? 'source' : 'target';
   }
+  // The peer gets no position from us, so it would not join this resync.
+  if (lost.lostPrimary === undefined) return settle(connection);
   resync(connection, lost, withDisks, direction, offset);
   if (direction === 'target') notePosition(lost, dagtag);
 }

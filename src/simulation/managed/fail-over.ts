@@ -1,5 +1,5 @@
 /** While faults last, the disks that are left have to resync each other and take over. */
-import { ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { subsetsOf } from './availability';
 import { hasThrottledResync } from './health';
 import { type ManagedCluster } from './managed-cluster';
@@ -8,6 +8,9 @@ import { waitsForPrimary } from './promoter';
 
 const isWell = ({ alive, machine, hasBadDisk, absence }: ManagedNode): boolean =>
   alive && !machine.isFrozen && !hasBadDisk && absence === undefined;
+
+const isUpToDate = ({ device }: ManagedNode, volume: number): boolean =>
+  device?.resource.volume(volume)?.now.disk === DiskState.UpToDate;
 
 const reaches = (one: ManagedNode, two: ManagedNode): boolean =>
   one === two ||
@@ -19,7 +22,7 @@ const holdsUpOthers = ({ toUndo, disks, device }: ManagedNode): boolean =>
   toUndo.connect.size + toUndo['resume-sync'].size > 0 ||
   disks.some(({ medium }) => medium.hanging !== undefined);
 
-/** A majority of the disks is well and connected, and one is UpToDate, yet another is not, or nobody serves. */
+/** A majority of the disks is well and connected, and each volume is UpToDate on one, yet not on all, or nobody serves. */
 export function stalledFailOver(cluster: ManagedCluster): string | undefined {
   const { nodes, nodesWithDisks, layout, manager } = cluster;
   if (layout.promisesAvailability !== true || manager.isStopped) return undefined;
@@ -31,8 +34,8 @@ export function stalledFailOver(cluster: ManagedCluster): string | undefined {
   const stalled = subsetsOf(nodesWithDisks.filter(isWell)).find(
     (group) =>
       2 * group.length > nodesWithDisks.length &&
-      group.some((node) => node.diskIsUpToDate) &&
-      !(isServed && group.every((node) => node.diskIsUpToDate)) &&
+      cluster.volumes.every((volume) => group.some((node) => isUpToDate(node, volume))) &&
+      !(isServed && cluster.volumes.every((volume) => group.every((node) => isUpToDate(node, volume)))) &&
       group.every((one) => [...group, ...primaries].every((two) => reaches(one, two))),
   );
   return stalled && `a majority does not take over: ${stalled.map((node) => node.describe()).join('; ')}`;

@@ -1053,3 +1053,12 @@ test('a blank disk that only one of its peers lets grow costs a resync, and brea
   const history = parseHistory([...(layouts.get('four-disks') ?? []), steps].join('; '));
   expect(playHistory(history)).toBe('d is synced as a whole');
 });
+
+test('a node that the lost Primary had left earlier starts no reconciliation by itself', () => {
+  const steps =
+    'volumes 2; reload c, until change 11; pull a volume 1, until disk-operation 4; freeze c; mend a';
+  const history = [...(layouts.get('two-disks-client') ?? []), steps];
+  const trace: string[] = [];
+  expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
+  expect(trace.filter((line) => line.includes('No bitmap for the resync'))).toEqual([]);
+});
