@@ -22,6 +22,7 @@ import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 import { forgetRefusal, noteDiskRefusal } from '../model/refusals';
 import { committedDevice } from '../model/state-change';
+import { type ClusterChange } from '../model/twopc-state';
 import { wakeStateWaiters, whenState } from '../model/waiters';
 import { hasNode, nodeBit } from '../node-mask';
 import { diskOptions } from '../options';
@@ -198,8 +199,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): ControlReply | u
     });
     if (resource.usesQuorum) backing.markDirty();
   }
-  if (resource.usesQuorum) doubtAbsentPeers(device, superblock);
-  loadQuorum(device, superblock);
+  doubtAbsentPeers(device, superblock);
   loadLastWrites(device, backing);
   forgetFormerConnections(resource);
   noteAttached(device, superblock);
@@ -211,6 +211,7 @@ function adoptMetadata(device: Device, backing: BackingDevice): ControlReply | u
  * it is a voter again (stricter than engine.md 3.1). So are those that had left, if a disk remained that may have made them UpToDate.
  */
 function doubtAbsentPeers({ vote, resource }: Device, superblock: Superblock09): void {
+  if (!resource.usesQuorum) return;
   const hasRemained = ({ bitmapIndex }: PeerSlot09, node: number): boolean =>
     bitmapIndex >= 0 && !hasNode(absentNodes(superblock), node);
   const doubtsAll =
@@ -266,6 +267,16 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (error: Err
 }
 const demandsFullSync = ({ flags }: PeerSlot09): boolean => (flags & PeerFlag.FULL_SYNC) !== 0;
 
+/** Loading the bitmap can take long, and a peer may have got quorum with our vote meanwhile. */
+const toNegotiating = (device: Device, { superblock }: BackingDevice): ClusterChange => ({
+  ...diskChange(device, DiskState.Negotiating, 'attach'),
+  edit: () => {
+    doubtAbsentPeers(device, superblock);
+    loadQuorum(device, superblock);
+    device.next.disk = DiskState.Negotiating;
+  },
+});
+
 function negotiate(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
   const wasPrimary = (backing.superblock.flags & DeviceFlag.CRASHED_PRIMARY) !== 0;
@@ -273,7 +284,7 @@ function negotiate(device: Device, backing: BackingDevice, answer: Answer): void
   const mayNegotiate = (): boolean =>
     device.now.disk !== DiskState.Attaching ||
     device.peerDevices.every(({ now }) => now.pdsk !== DiskState.Negotiating);
-  changeClusterWide(resource, diskChange(device, DiskState.Negotiating, 'attach'), (code, infoTexts) => {
+  changeClusterWide(resource, toNegotiating(device, backing), (code, infoTexts) => {
     if (code === StateCode.InTransientState && !mayNegotiate())
       return whenState(resource, mayNegotiate, () => negotiate(device, backing, answer));
     endAttach(device, 'asked-peers');

@@ -870,6 +870,10 @@ test.each([
     'two-disks-client-linstor',
     'slow-disk a 46,; lag a c 39 data,; lag b a 39 data,; lag c a 8.1 data,; reload c, until packet 12; unplug c b, until partial-write 1; pull a volume 1',
   ],
+  [
+    'tiebreaker-linstor',
+    'stop-service; isolate b; down c; power-off a; pull a; up a; heal b c; cut a c; up c; mend a,; slow-disk a 25000, until a: -> Attaching; heal a b, until b: quorum( no; wait, 100 ms; cut a b, 100 ms; slow-disk a 1, 60000 ms; start-service; wait',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
