@@ -1,5 +1,5 @@
 /** Disks may have grown while they were attached (engine.md 5.5, 9.9). */
-import { ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { type DisksFollowed, followDisks } from '../disk/follow-disks';
 import { writableBacking } from '../facts/may-write';
@@ -13,7 +13,9 @@ export function followDeviceDisks(
   geometry?: ActivityLogGeometry,
 ): void {
   const { backing, resource, size: sectors } = device;
-  if (backing === undefined) return resource.soon(() => done('unchanged'));
+  // A move would replace the bitmap on the disk with one that is not loaded yet.
+  if (backing === undefined || device.now.disk === DiskState.Attaching)
+    return resource.soon(() => done('unchanged'));
   followDisks(backing, sectors, geometry, (followed) => {
     if (followed === 'moved' && backing.metaDisk === backing.dataDisk)
       resource.host.settings.onMetaDataMoved?.(device.minor, backing.dataDisk);

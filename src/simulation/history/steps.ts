@@ -1,5 +1,6 @@
 /** The steps that every history has: faults, their repairs, and commands that leave the roles alone. */
 import { type ControlRequest } from '../../control/contract/requests';
+import { DiskState } from '../../control/contract/states';
 import { type Cluster } from '../cluster/cluster';
 import { type Node } from '../cluster/node';
 import * as requests from '../cluster/requests';
@@ -98,6 +99,10 @@ const ofMachines = onHost({
     void Object.assign(diskOf(node, args).faults, { writeError: 1, losesCache: true }),
   // Without randomness an operation takes half of the longest time.
   'slow-disk': ({ disk }, args) => void (disk.faults.slowest = 2 * args.number()),
+  'slow-attach': (node, args) => {
+    const takes = args.number();
+    node.disk.faults.readDelay = () => (node.diskState === DiskState.Attaching ? takes : 0);
+  },
   grow: ({ disk, layout }, args) => !layout.diskless && disk.grow(args.number(GROWTH)),
   mend: ({ disk }) => disk.mend(),
   'slow-helpers': ({ machine }, args) => {

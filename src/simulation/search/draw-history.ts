@@ -85,6 +85,10 @@ class Drawing {
     if (this.style !== 'plain' && this.random.chance(0.1))
       for (const { letter } of this.cluster.nodes)
         this.line(`slow-helpers ${letter} ${this.between(5, 3000)},`);
+    // A large bitmap takes seconds to load.
+    if (this.style !== 'plain' && this.random.chance(0.1))
+      for (const { letter } of this.cluster.nodesWithDisks)
+        this.line(`slow-attach ${letter} ${this.between(200, 15_000)},`);
     if (this.style !== 'plain' && this.random.chance(THROTTLED)) this.throttle();
     if (this.random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
   }

@@ -22,6 +22,8 @@ export interface DiskFaults {
   losesCache: boolean;
   /** Milliseconds a usual operation takes at most; some take ten times as long. */
   slowest: number;
+  /** Further milliseconds for a read that starts now. */
+  readDelay?: () => number;
   /** The disk has checksums, as btrfs or dm-integrity: a sector filled with this byte is damaged, and its 4 KiB cannot be read. */
   damagedFill?: number;
 }
@@ -155,7 +157,8 @@ export class SimulatedDisk implements Disk {
     this.inFlight.add(operation);
     const random = this.randomFor(bytes);
     const slow = random.below(64) === 0 ? 10 : 1;
-    const takes = 0.01 + random.fraction() * this.faults.slowest * slow;
+    const delay = action === 'read' ? (this.faults.readDelay?.() ?? 0) : 0;
+    const takes = delay + 0.01 + random.fraction() * this.faults.slowest * slow;
     this.world.events.push(operation, this.world.now() + takes);
   }
 

@@ -874,6 +874,10 @@ test.each([
     'tiebreaker-linstor',
     'stop-service; isolate b; down c; power-off a; pull a; up a; heal b c; cut a c; up c; mend a,; slow-disk a 25000, until a: -> Attaching; heal a b, until b: quorum( no; wait, 100 ms; cut a b, 100 ms; slow-disk a 1, 60000 ms; start-service; wait',
   ],
+  [
+    'tiebreaker-linstor',
+    'manager b; luck 92582; load seed=782 burst=6 think=100 flushes=0.03 reads=0.4 blocks=4; wait; reset b c, until partial-write 1; reset c b, until partial-write 2; pull b, 3000 ms; mend b,; slow-disk b 6300, until b: -> Attaching; slow-disk b 0.2, 10 ms; resize-clean a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
