@@ -102,7 +102,9 @@ const HANDLERS: { readonly [C in Command]: Handler<HostState, RequestOf[C]> } = 
   connect: on(findPeer, connectWhenAlone),
   'forget-peer': recounting(on(findResource, forgetPeer)),
   'peer-device-options': recounting(on(findPeerDevice, changePeerDeviceOptions)),
-  'invalidate-remote': on(findPeerDevice, invalidateRemote),
+  'invalidate-remote': on(findPeerDevice, (peer, request, answer) =>
+    afterAttach(peer.device, answer, () => invalidateRemote(peer, request, answer)),
+  ),
   'pause-sync': on(findPeerDevice, pauseOrResumeSync),
   'resume-sync': on(findPeerDevice, pauseOrResumeSync),
   verify: on(findPeerDevice, verify),

@@ -878,6 +878,10 @@ test.each([
     'tiebreaker-linstor',
     'manager b; luck 92582; load seed=782 burst=6 think=100 flushes=0.03 reads=0.4 blocks=4; wait; reset b c, until partial-write 1; reset c b, until partial-write 2; pull b, 3000 ms; mend b,; slow-disk b 6300, until b: -> Attaching; slow-disk b 0.2, 10 ms; resize-clean a',
   ],
+  [
+    'tiebreaker',
+    'manager b; luck 18963; volumes 2; slow-disk a 25,; slow-attach b 3000,; idle; detach b; attach b, until b: -> Attaching; wait, 98 ms; busy, 3100 ms; cut b a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -15,9 +15,13 @@ export function reviewRetainedWrites(resource: Resource): void {
   if (areToFail || holdUpResync(resource)) restartAllWrites(resource);
 }
 
-/** Quorum returns only when a resync ends, and the resync waits for every write in the transfer log: a deadlock. */
+/** Quorum or data return only when a resync ends, and the resync waits for every write in the transfer log: a deadlock. */
 const holdUpResync = ({ now, devices }: Resource): boolean =>
-  now.suspQuorum && devices.some(({ hasData, peerDevices }) => hasData && peerDevices.some(delaysQuorum));
+  devices.some(({ hasData, peerDevices }) =>
+    peerDevices.some((peer) =>
+      hasData ? now.suspQuorum && delaysQuorum(peer) : isSyncTarget(peer.now.repl),
+    ),
+  );
 
 /** A sync target counts as no copy, and connects to no disk with a UUID that it has missed (handshake/sync-handshake.ts). */
 const delaysQuorum = ({ resource, now: { repl, pdsk } }: PeerDevice): boolean =>
