@@ -31,7 +31,11 @@ export function detach(device: Device, options: DetachOptions, done: ChangeDone)
   // Completed writes may be on this disk only, above all under protocol A or B: let them reach the peers first.
   const goOn = drainWrites(device, () => {
     const change = diskChange(device, DiskState.Detaching, options.tag);
-    createUuidBeforeLeaving(resource, () => changeClusterWide(resource, change, ended));
+    // The meta-data would be marked clean before the bits of a crash are set.
+    const isLoaded = (): boolean => device.now.disk !== DiskState.Attaching;
+    whenState(resource, isLoaded, () =>
+      createUuidBeforeLeaving(resource, () => changeClusterWide(resource, change, ended)),
+    );
   });
   const ended: ChangeDone = (code, infoTexts) => {
     goOn();

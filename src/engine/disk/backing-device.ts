@@ -181,9 +181,11 @@ export class BackingDevice implements MetaDataTarget {
   loadBitmap(sectors: number, done: Done): void {
     const bitmap = this.emptyBitmap(sectors);
     const { recovery } = this.owner;
+    this.hold();
     const finish: Done = (error) => {
       bitmap.setComplete(error === 0);
       done(error);
+      this.release();
     };
     const loaded = unlessFailed(finish, () => {
       this.useBitmap(bitmap);

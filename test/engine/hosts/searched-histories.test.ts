@@ -882,6 +882,7 @@ test.each([
     'tiebreaker',
     'manager b; luck 18963; volumes 2; slow-disk a 25,; slow-attach b 3000,; idle; detach b; attach b, until b: -> Attaching; wait, 98 ms; busy, 3100 ms; cut b a',
   ],
+  ['tiebreaker', 'manager b; slow-attach b 3100; pull a; fail b; down b, until packet 6; mend b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -114,6 +114,20 @@ test('invalidate while the disk is being attached', () => {
   expectEqual(world, a, b);
 });
 
+test('invalidate-remote while the disk is being attached', () => {
+  const { world, a, b } = twoInSync();
+  a.must(DETACH);
+  applyActivityLog(placeOf(a));
+  damage(b);
+  send(a, ATTACH);
+  expect(world.runUntil(() => a.disk === DiskState.Attaching, 500, 0.01)).toBe(true);
+  send(a, { command: 'disconnect', ...to(b), force: true });
+  a.must({ command: 'invalidate-remote', ...to(b), volume: 0 });
+  a.connect(b);
+  expect(world.runUntil(() => marks(a, b) === 0, 60_000)).toBe(true);
+  expectEqual(world, a, b);
+});
+
 test('outdate', () => {
   const { world, a, b } = twoInSync();
   b.must({ command: 'disconnect', ...to(a), force: true });

@@ -133,7 +133,8 @@ export function resumeActivityLog(device: Device): void {
  */
 export function reconsiderActivityLog(device: Device, done: Done = () => undefined): void {
   const { backing } = device;
-  if (backing === undefined) return done(0);
+  // An attach has to see the stored flag first.
+  if (backing === undefined || device.next.disk < DiskState.Negotiating) return done(0);
   const { superblock, activityLog } = backing;
   const isOff = (): boolean => device.diskOptions?.alUpdates === false;
   const disabled = isOff();
