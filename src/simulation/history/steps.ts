@@ -105,6 +105,7 @@ const ofMachines = onHost({
   },
   grow: ({ disk, layout }, args) => !layout.diskless && disk.grow(args.number(GROWTH)),
   mend: ({ disk }) => disk.mend(),
+  'slow-votes': ({ machine }, args) => void (machine.votes.delay = args.number()),
   'slow-helpers': ({ machine }, args) => {
     const takes = args.number();
     machine.helperScript = () => ({ exitCode: 0, takes });

@@ -28,6 +28,13 @@ const SHORT_FAULTS = ['pull', 'refuse-writes', 'power-off', 'crash', 'kill', 're
 const THROTTLED = 0.15;
 const RATES = [1, 1, 1, 40, 400];
 
+/** What can take long on a real machine, in milliseconds: a handler, loading a large bitmap, a busy root file system. */
+const DELAYS = [
+  ['slow-helpers', 5, 3000],
+  ['slow-attach', 200, 15_000],
+  ['slow-votes', 5, 2000],
+] as const;
+
 class Drawing {
   /** Most milliseconds of a slow link and of a slow disk, and how many of them are slow. */
   private readonly speeds: { readonly link: number; readonly disk: number; readonly share: number };
@@ -82,13 +89,10 @@ class Drawing {
 
   begin(): void {
     for (const node of this.cluster.nodes) this.drawSpeeds(node, node.peers);
-    if (this.style !== 'plain' && this.random.chance(0.1))
-      for (const { letter } of this.cluster.nodes)
-        this.line(`slow-helpers ${letter} ${this.between(5, 3000)},`);
-    // A large bitmap takes seconds to load.
-    if (this.style !== 'plain' && this.random.chance(0.1))
-      for (const { letter } of this.cluster.nodesWithDisks)
-        this.line(`slow-attach ${letter} ${this.between(200, 15_000)},`);
+    for (const [verb, least, most] of DELAYS)
+      if (this.style !== 'plain' && this.random.chance(0.1))
+        for (const { letter } of this.cluster.nodes)
+          this.line(`${verb} ${letter} ${this.between(least, most)},`);
     if (this.style !== 'plain' && this.random.chance(THROTTLED)) this.throttle();
     if (this.random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
   }

@@ -6,6 +6,8 @@ import { type World } from './world';
 /** A machine's own storage for votes. A store takes 0.2 to 5 ms, and is lost if the life ends before. */
 export class HostVotes {
   private readonly stored = new Map<string, bigint>();
+  /** Further milliseconds for each store. */
+  delay = 0;
 
   constructor(
     private readonly world: World,
@@ -25,7 +27,7 @@ export class HostVotes {
         this.stored.set(`${resource}/${volume}`, uuid);
         done();
       });
-      this.world.events.push(event, this.world.now() + 0.2 * 25 ** this.random.fraction());
+      this.world.events.push(event, this.world.now() + this.delay + 0.2 * 25 ** this.random.fraction());
     };
     return { recall: this.recall, store };
   }
