@@ -16,13 +16,32 @@ export function mayHaveBecomeUpToDate(peer: PeerDeviceChange): boolean {
   if (mayHaveEndedResync(peer)) return true;
   if (peer.new.repl !== ReplicationState.Off) return false;
   if (mayBeRaisedByOthers(peerDevice)) return true;
-  if (old.repl === ReplicationState.Off) return false;
+  if (old.repl === ReplicationState.Off) return mayMeetLostNode(peer);
   if (old.pdsk === DiskState.Outdated) return mayBeRaisedBesideUs(peerDevice);
   if (old.pdsk !== DiskState.Inconsistent) return false;
   // The peer still reported better than Outdated: only we set its disk Inconsistent, and that may not have reached it.
   if (peerDevice.reportedDisk > DiskState.Outdated) return true;
   // The peer left before it got this Primary's new current UUID, so it may join a lost diskless Primary that has the old one.
   return needsUuidBeforePeerLeaves(peerDevice.device);
+}
+
+/**
+ * A node that we have lost may make this absent disk UpToDate, and return without it. That is any disk that we lose now, and any node that
+ * is missing when this disk is outdated by way of a neighbour. Under fencing or `quorum all` they cannot go on without us.
+ */
+function mayMeetLostNode({ peerDevice, old, new: { pdsk } }: PeerDeviceChange): boolean {
+  const { resource, device, connection, peerNodeId } = peerDevice;
+  if (!resource.usesQuorum || resource.options.quorum === 'all' || !device.now.haveQuorum) return false;
+  if (connection.options.fencing !== 'dont-care' || !wantsBitmap(peerDevice) || !hasThirdDisk(device))
+    return false;
+  const isOutdatedFromAfar =
+    old.pdsk === DiskState.DUnknown && pdsk === DiskState.Outdated && hasNode(resource.members, peerNodeId);
+  return device.peerDevices.some(
+    (other) =>
+      other !== peerDevice &&
+      other.next.pdsk === DiskState.DUnknown &&
+      (isOutdatedFromAfar || (wantsBitmap(other) && other.now.pdsk !== DiskState.DUnknown)),
+  );
 }
 
 /** An Outdated peer becomes UpToDate by itself beside an UpToDate disk with its UUID, and that P_STATE may be lost with the connection. */

@@ -83,6 +83,8 @@ function sanitizeDevice(
     (peer) => peer.new.pdsk === DiskState.UpToDate && reportsUuid(peer.peerDevice, node.device.exposedUuid),
   );
   for (const peer of node.peers) sanitizeLink(change, node, peer);
+  // The loss of one peer can put the others in doubt.
+  for (const peer of node.peers) if (peer.old.repl === ReplicationState.Off) sanitizeLink(change, node, peer);
   selectSyncTarget(node);
   for (const peer of node.peers) {
     pauseSyncSource(node, peer);

@@ -883,6 +883,14 @@ test.each([
     'manager b; luck 18963; volumes 2; slow-disk a 25,; slow-attach b 3000,; idle; detach b; attach b, until b: -> Attaching; wait, 98 ms; busy, 3100 ms; cut b a',
   ],
   ['tiebreaker', 'manager b; slow-attach b 3100; pull a; fail b; down b, until packet 6; mend b'],
+  [
+    'five-disks-linstor',
+    'idle; disconnect b a; cut b d; cut b e; cut c a,; cut c d,; cut c e; cut b c; heal c a,; heal c d,; heal c e; down c; down d; down e; isolate a; heal b c; heal b d; up c; up d; busy; wait',
+  ],
+  [
+    'five-disks-linstor',
+    'idle; isolate c; cut a b; cut b d; cut b e; heal b c; cut b c; heal c a,; heal c d,; heal c e; down c; down d; down e; isolate a; heal b c; heal b d; up c; up d; busy; wait',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
