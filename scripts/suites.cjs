@@ -86,7 +86,7 @@ module.exports = {
   search: { what: 'an hour of the search with two faults', ...searchFor(3600, '--faults 2 --operations 1') },
   'many-faults': { what: 'an hour of it with eight', ...searchFor(3600, '--faults 8 --operations 2') },
   'short-faults': { what: 'half an hour of it with six that are over at once', ...searchFor(1800, '--short-faults --faults 6 --operations 2') },
-  splits: { what: 'a quarter of an hour of splits after which the majority falls apart', ...searchFor(900, '--splits') },
+  splits: { what: 'half an hour of clusters that split and regroup', ...searchFor(1800, '--splits') },
   soak: {
     what: 'two hours of faults, reloads and crashes on real daemons', ...inBand('test/soak'), isRandom: true,
     part: 'a few minutes', release: { UDRBD_SOAK_SECONDS: '3600' },

@@ -8,6 +8,7 @@ import { hasNode } from '../../engine/node-mask';
 import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
 import { missingBy, type When, type Write } from './ledger';
 import { sectorBytes, sectorsPerBlock } from './tagged-sectors';
@@ -113,6 +114,15 @@ function uncovered(behind: Stored, disks: readonly Stored[], write: Write, when:
       unknownTo(behind, disk, unknownTo(disk, behind, blocks)).length > 0,
   );
   return source && `neither it nor ${source.node.letter} has stored that it is out of sync`;
+}
+
+export function storedTwoQuorums({ nodesWithDisks }: ManagedCluster): string | undefined {
+  const disks = nodesWithDisks.flatMap((node) => {
+    const { superblock } = node.disk.stored;
+    return superblock ? { node, superblock, hasWrite: false } : [];
+  });
+  const wrong = disks[0] && twoQuorums(disks[0].node, disks, 0);
+  return wrong && `the cluster is at rest, ${wrong}`;
 }
 
 /** One disk has stored that others do not vote, and those could have quorum among themselves. */

@@ -1,5 +1,6 @@
 /** The steps of a history with `manager`. Roles and writes are the manager's business. */
 import { type ControlRequest } from '../../control/contract/requests';
+import { checkVotes } from '../checker/rival-quorums';
 import { isDone } from '../cluster/node';
 import {
   connectRequest,
@@ -156,6 +157,11 @@ export const managedSteps: Steps<ManagedCluster> = {
   busy: ({ cluster }) => void (cluster.isIdle = false),
   'stop-service': ({ cluster }) => cluster.manager.setStopped(true),
   'start-service': ({ cluster }) => cluster.manager.setStopped(false),
+  // Waits for longer than `ping-int` and `connect-int`.
+  'check-votes': ({ cluster }) => {
+    cluster.world.run(15_000);
+    checkVotes(cluster);
+  },
   'expect-no-errors': ({ cluster: { failedRequests } }) => {
     if (failedRequests > 0) throw new Violation(`expected no I/O error, found ${failedRequests}`);
   },

@@ -15,7 +15,7 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --operations N  the same for operations (default of both: 2 and 1, or 6 and 5 in every third history)
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
   --short-faults  only disks, hosts, daemons and links that fail and are back at once
-  --splits        only splits after which the majority falls apart, with any number of faults
+  --splits        only clusters that split and regroup, with any number of faults
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;

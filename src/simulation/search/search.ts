@@ -3,6 +3,7 @@ import { parseHistory } from '../history/parse-history';
 import { type Finding, worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
+import { drawDepartures } from './draw-departures';
 import { drawHistory } from './draw-history';
 import { drawSplit } from './draw-split';
 import { type Limits, type Move, patternsWithin } from './patterns';
@@ -70,7 +71,7 @@ export function searchOne(options: SearchOptions, index: number): Found | undefi
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const limits = (pattern && options.limits.at(-1)) ?? random.pick(options.limits);
-  const draw = options.splits === true ? drawSplit : drawHistory;
+  const draw = options.splits === true ? random.pick([drawSplit, drawDepartures]) : drawHistory;
   const { lines, findings, drawn } = draw(
     settings,
     seed,
