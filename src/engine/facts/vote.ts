@@ -53,12 +53,15 @@ function uuidOfWrites(primary: PeerDevice): bigint {
 /** The UUID that the stored vote should hold now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
-  if (hasOwnData(device))
-    return (now.haveQuorum || peerDevices.some(isWorkingPrimary)) && !hasUnstoredUuid(device)
-      ? currentUuidOf(device)
-      : vote.uuid;
-  if (resource.isPrimary) return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
   const primary = peerDevices.find(isWorkingPrimary);
+  if (hasOwnData(device)) {
+    const own = currentUuidOf(device);
+    // A Primary that has not heard of the end of our resync waits for our vote, and not for our disk.
+    const isStored =
+      !hasUnstoredUuid(device) || (primary && servesData(primary) && sameUuid(primary.peerUuid, own));
+    return (now.haveQuorum || primary) && isStored ? own : vote.uuid;
+  }
+  if (resource.isPrimary) return now.haveQuorum && device.hasData ? device.exposedUuid : vote.uuid;
   if (primary !== undefined) return uuidOfWrites(primary) || vote.uuid;
   const isInUse = (peer: PeerDevice): boolean =>
     peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);

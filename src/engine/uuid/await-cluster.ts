@@ -38,6 +38,8 @@ export function whenClusterHasAnswered(device: Device, done: () => void): void {
 /** Waits after the UUID was sent. Neither a commit nor a UUID for a diskless node gets an ack; a vote in the next commit proves both. */
 export function whenClusterKnows(device: Device, done: () => void): void {
   const { resource } = device;
-  if (lacksMajority(device)) askCluster(resource, 'lost-peer');
-  whenClusterHasAnswered(device, done);
+  if (!lacksMajority(device)) return whenClusterHasAnswered(device, done);
+  askCluster(resource, 'lost-peer');
+  // A peer that becomes UpToDate meanwhile makes a majority, but need not have the UUID yet.
+  whenState(resource, () => !resource.twopc.asksAboutLostPeer || !device.now.haveQuorum, done);
 }

@@ -891,6 +891,10 @@ test.each([
     'five-disks-linstor',
     'idle; isolate c; cut a b; cut b d; cut b e; heal b c; cut b c; heal c a,; heal c d,; heal c e; down c; down d; down e; isolate a; heal b c; heal b d; up c; up d; busy; wait',
   ],
+  [
+    'three-disks-linstor',
+    'manager b; slow-disk a 160,; slow-disk c 920,; crash c; crash b, until completion 2; crash a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
