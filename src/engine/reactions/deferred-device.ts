@@ -12,7 +12,7 @@ import { runHelper } from '../send/run-helper';
 import { followBlockSize } from '../size/follow-block-size';
 import { persistSize } from '../size/persist-size';
 import { meetsDisklessPrimary } from '../state/sanitize-disk';
-import { holdDeferred, setState } from '../state/transaction';
+import { holdDeferred, refreshDerivedState, setState } from '../state/transaction';
 import { createNeededUuid } from '../uuid/create-needed-uuid';
 import { sendStateToAll } from './deferred-peer';
 import { trustCaughtUpPeers } from '../uuid/receive-uuids';
@@ -58,6 +58,8 @@ function persistAgreedSize(node: DeviceChange): void {
 
 function leaveDisk(node: DeviceChange): void {
   const { device } = node;
+  // Its meta-data count all absent disks as voters from now on.
+  refreshDerivedState(device.resource, 'go-diskless');
   const leave = (): void => {
     sendStateToAll(node);
     goDiskless(device);

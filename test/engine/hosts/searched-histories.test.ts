@@ -895,6 +895,7 @@ test.each([
     'three-disks-linstor',
     'manager b; slow-disk a 160,; slow-disk c 920,; crash c; crash b, until completion 2; crash a',
   ],
+  ['three-disks-linstor', 'manager b; reload b, until change 14; fail b flushes'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
