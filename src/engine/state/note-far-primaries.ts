@@ -47,6 +47,9 @@ function hasPrecedence(resource: Resource, node: number): boolean {
 /** The Primary voted before it noticed that it lost us, perhaps its only disk. Our own queued two-phase commit tells it, and decides. */
 function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask): boolean {
   if (now.disk !== DiskState.UpToDate || !hasQueuedQuestion(resource)) return false;
+  // A Primary that asks us by way of a neighbour has noticed, and writes after this commit.
+  const { remote, preparedAmong } = resource.twopc;
+  if (remote && hasNode(far & ~preparedAmong, remote.packet.initiatorNodeId)) return false;
   return peerDevices.every(({ now: { pdsk }, connection, peerNodeId }) =>
     hasNode(far, peerNodeId) ? connection.lastPeerRole === Role.Primary : pdsk !== DiskState.UpToDate,
   );

@@ -896,6 +896,10 @@ test.each([
     'manager b; slow-disk a 160,; slow-disk c 920,; crash c; crash b, until completion 2; crash a',
   ],
   ['three-disks-linstor', 'manager b; reload b, until change 14; fail b flushes'],
+  [
+    'three-disks-linstor',
+    'slow-attach b 8300; throttle 40; isolate a; detach c; power-off b; stop-service; heal a c; start-service; heal a b; up b, until a: Resync done; reset a b, 5 ms; kill a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
