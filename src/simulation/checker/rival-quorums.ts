@@ -1,13 +1,10 @@
 /** What must hold for the votes of a cluster at rest, whether or not anything is written. */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { DiskState } from '../../control/contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
 import { hasNode, NO_NODES } from '../../engine/node-mask';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
-import { storedTwoQuorums } from './stored-invariants';
-
-const isConnected = (one: ManagedNode, two: ManagedNode): boolean =>
-  one.viewOf(two)?.cstate === ConnectionState.Connected;
+import { isConnected, storedTwoQuorums } from './stored-invariants';
 
 const couldWrite = ({ device }: ManagedNode): boolean => device?.now.haveQuorum === true && device.hasData;
 

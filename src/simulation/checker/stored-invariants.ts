@@ -4,6 +4,7 @@
  */
 import { ConnectionState } from '../../control/contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
+import { hasPrimaryPeer } from '../../engine/facts/derived';
 import { hasNode } from '../../engine/node-mask';
 import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
 import { type Superblock09 } from '../../metadata/superblock-09';
@@ -88,11 +89,25 @@ function takenForCurrent(
   if (!disks.some((disk) => disk.hasWrite && isNewer(disk, behind)))
     return 'says UpToDate, and no disk that has it has a newer current UUID';
   if (flushedVolume === undefined || primary.layout.resource.quorum !== 'majority') return undefined;
+  if (flushedVolume === 0 && hasVotesAlready(behind.node))
+    return 'could be promoted if the Primary failed now';
   const voters = blindVoters(primary, behind, disks, flushedVolume);
   return voters.includes(behind.node) && isMajority(voters, membersOf(primary))
     ? `says UpToDate, and the majority ${lettersOf(voters)} knows no newer UUID`
     : undefined;
 }
+
+/** A stored vote refuses a node that connects, not one that is connected and UpToDate. */
+function hasVotesAlready(node: ManagedNode): boolean {
+  const { device, peers } = node;
+  if (!node.diskIsUpToDate || node.isPrimary || device?.now.haveQuorum !== true) return false;
+  if (device.resource.twopc.remoteActive || hasPrimaryPeer(device.resource)) return false;
+  const neighbours = peers.filter((peer) => isConnected(node, peer) && isConnected(peer, node));
+  return isMajority([node, ...neighbours], membersOf(node));
+}
+
+export const isConnected = (one: ManagedNode, two: ManagedNode): boolean =>
+  one.viewOf(two)?.cstate === ConnectionState.Connected;
 
 /** A resync from a disk that has the write would not copy it: neither side has its bits, nor its extent in the activity log. */
 function uncovered(behind: Stored, disks: readonly Stored[], write: Write, when: When): string | undefined {
@@ -136,9 +151,7 @@ function twoQuorums(primary: ManagedNode, disks: readonly Stored[], volume: numb
     const others = leftOutBy(one);
     // A minority keeps quorum only while it stays together: a node counts all disks again when it attaches or loses quorum.
     const isLost = (disk: Stored): boolean =>
-      disk !== one &&
-      !others.includes(disk) &&
-      disk.node.viewOf(one.node)?.cstate !== ConnectionState.Connected;
+      disk !== one && !others.includes(disk) && !isConnected(disk.node, one.node);
     if (2 * others.length > disks.length && disks.some(isLost)) continue;
     for (const rival of others.filter(saysUpToDate)) {
       const votes = (node: ManagedNode): boolean =>
