@@ -1,4 +1,4 @@
-/** What must hold for the votes of a cluster at rest, whether or not anything is written. */
+/** What must hold for the votes once a cluster has settled, whether or not anything is written. */
 import { DiskState } from '../../control/contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
 import { hasNode, NO_NODES } from '../../engine/node-mask';
