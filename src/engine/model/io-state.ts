@@ -95,6 +95,9 @@ export class ConnectionIo {
   replacements = 0;
   readUpTo = 0;
 
+  awaitingPeerAck(): PeerWrite[] {
+    return this.unacked.all().filter((write) => !write.isVoid);
+  }
   beginDiskIo(): void {
     this.activeDiskIo++;
   }
@@ -282,8 +285,8 @@ export interface PeerWrite extends SectorRange {
   readonly holdsExtents: boolean;
   /** Only its out-of-sync bits record that a node may lack the write: it has left the activity log, or its peer ack will not set them. */
   readonly reliesOnBits: boolean;
-  /** The write is out of sync until its peer ack. One that failed, or went to a disk since detached, may get no peer ack. */
-  readonly isReleasedEarly: boolean;
+  /** The write has failed, or went to a disk since detached. Its peer ack may never come, so nothing may wait for it. */
+  readonly isVoid: boolean;
   retryAfterConflict(): void;
   cancel(): void;
   readonly isLost: boolean;

@@ -65,7 +65,7 @@ export function clearByReport(
   const { device, resource } = reporter;
   if (!resource.connections.some(hasEarlyBits)) return clear(range);
   const unacked = resource.connections.flatMap(({ io }) =>
-    io.unacked.all().filter((write) => write.peerDevice.device === device && write.reliesOnBits),
+    io.awaitingPeerAck().filter((write) => write.peerDevice.device === device && write.reliesOnBits),
   );
   return without(range, unacked).reduce((cleared, part) => cleared + clear(part), 0);
 }

@@ -39,7 +39,7 @@ const positionIn = ({ peerNodeId, lastDagtag }: Connection): DagtagDependency =>
 /** The range has to wait: a Primary that the request cannot name has written there, and no peer ack shows that the source has that. */
 export function overlapsUnnamedPrimary(source: PeerDevice, sector: number, sectors: number): boolean {
   const unnamed = thirdPrimaries(source).slice(source.resource.isPrimary ? 0 : 1);
-  return unnamed.some(({ io }) => io.unacked.all().some((write) => overlap(write, { sector, sectors })));
+  return unnamed.some(({ io }) => io.awaitingPeerAck().some((write) => overlap(write, { sector, sectors })));
 }
 
 /** This node's position in the Primary's write stream, for a verify request or reply; none unless there is exactly one Primary. */

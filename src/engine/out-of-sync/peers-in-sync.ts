@@ -163,7 +163,7 @@ const isWrittenTo = ({ backing, io }: Device, sector: number, sectors: number): 
  */
 function withoutWrites({ resource, io }: Device, range: SectorRange): SectorRange[] {
   if (resource.io.logHead !== undefined) return [];
-  const writes: SectorRange[] = resource.connections.flatMap((connection) => connection.io.unacked.all());
+  const writes: SectorRange[] = resource.connections.flatMap((connection) => connection.io.awaitingPeerAck());
   io.intervals.forEach(range.sector, range.sectors, ACTIVE, (interval) => writes.push(interval));
   return without(range, writes);
 }

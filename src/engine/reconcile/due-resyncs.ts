@@ -117,7 +117,8 @@ const needsOneTargetAtATime = ({ resource, peerDevices }: Device): boolean =>
 /** A full activity log makes us set bits for writes whose peer ack, which clears them again, has not come yet. A former Primary sends none. */
 const awaitsPeerAcks = ({ connections }: Resource): boolean =>
   connections.some(
-    ({ io, now }) => now.peerRole === Role.Primary && io.unacked.all().some((write) => write.isReleasedEarly),
+    ({ io, now }) =>
+      now.peerRole === Role.Primary && io.awaitingPeerAck().some((write) => !write.holdsExtents),
   );
 
 /** We are about to become a Primary's sync target. Two targets at a time would cost that Primary its quorum. */

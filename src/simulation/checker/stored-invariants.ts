@@ -137,7 +137,7 @@ export function storedTwoQuorums({ nodesWithDisks }: ManagedCluster): string | u
     return superblock ? { node, superblock, hasWrite: false } : [];
   });
   const wrong = disks[0] && twoQuorums(disks[0].node, disks, 0);
-  return wrong && `the cluster is at rest, ${wrong}`;
+  return wrong && `the cluster has settled, ${wrong}`;
 }
 
 /** One disk has stored that others do not vote, and those could have quorum among themselves. */

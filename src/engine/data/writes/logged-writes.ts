@@ -29,5 +29,5 @@ export function noteUndoneWrites({ device, peerNodeId }: PeerDevice, range: Sect
 
 export const unackedWritesOf = (device: Device): PeerWrite[] =>
   device.resource.connections
-    .flatMap(({ io }) => io.unacked.all())
+    .flatMap(({ io }) => io.awaitingPeerAck())
     .filter(({ peerDevice }) => peerDevice.device === device);

@@ -93,8 +93,8 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   get finished(): boolean {
     return this.stage === 'written' || this.stage === 'failed';
   }
-  get isReleasedEarly(): boolean {
-    return this.stage === 'written' && !this.holdsExtents && this.backing === this.peerDevice.device.backing;
+  get isVoid(): boolean {
+    return this.stage === 'failed' || this.backing !== this.peerDevice.device.backing;
   }
   get isWaiting(): boolean {
     return this.stage === 'waiting';

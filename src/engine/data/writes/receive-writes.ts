@@ -161,7 +161,7 @@ const unackedOfOthers = ({ device, connection }: PeerDevice): PeerWrite[] =>
  * last peer acks (flush-requests.ts), so it is told of these writes now.
  */
 export function announceUnackedWrites(primary: Connection): void {
-  for (const write of primary.io.unacked.all())
+  for (const write of primary.io.awaitingPeerAck())
     for (const target of write.peerDevice.device.peerDevices) {
       if (target === write.peerDevice || !isOrBecomesSyncSource(target.now.repl)) continue;
       if (isSyncTarget(target.session.lastReplState)) continue;
