@@ -900,6 +900,10 @@ test.each([
     'three-disks-linstor',
     'slow-attach b 8300; throttle 40; isolate a; detach c; power-off b; stop-service; heal a c; start-service; heal a b; up b, until a: Resync done; reset a b, 5 ms; kill a',
   ],
+  [
+    'four-disks-io-error',
+    'manager b; luck 55476; load seed=917 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=0 scatter=0.3 scattered=1024; lag a b 0.1 data,; lag a c 0.45 control,; lag b c 0.38 data,; jitter b c 1.4,; lag c a 0.3 data,; lag c b 0.32 data,; slow-disk d 0.62,; lag d b 0.81 control,; lag d c 1 data,; wait, 12 ms; refuse-writes c,; refuse-writes d, 4.1 ms; mend c,; slow-disk c 1.2,; wait; stop-service, 0.31 ms; start-service, 0.81 ms; mend d,; slow-disk d 4.7,; wait, 12000 ms; resize c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -1091,4 +1095,14 @@ test('a node that the lost Primary had left earlier starts no reconciliation by 
   const trace: string[] = [];
   expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
   expect(trace.filter((line) => line.includes('No bitmap for the resync'))).toEqual([]);
+});
+
+test('writes that a failed disk has lost get no peer ack, and cause no resyncs after its return', () => {
+  const steps =
+    'load scatter=1; write,; refuse-writes c,; refuse-writes d; stop-service; mend c; mend d; invalidate c';
+  const history = [...(layouts.get('four-disks-io-error') ?? []), steps];
+  const trace: string[] = [];
+  expect(playHistory(parseHistory(history.join('; ')), (line) => trace.push(line))).toBeUndefined();
+  // One for each attach, and one for `invalidate`.
+  expect(trace.filter((line) => line.includes('Began resync as SyncTarget'))).toHaveLength(3);
 });
