@@ -1,13 +1,14 @@
 /** The empty two-phase commit, which finds out which nodes are reachable and whether a Primary writes without us (engine.md 6.4). */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState, DiskState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
+import { hasPrimaryPeer } from '../facts/derived';
 import { EMPTY_CHANGE } from '../model/change-words';
 import { type Connection, type Resource } from '../model/objects';
 import { arePrimariesIncapable, type ClusterChange } from '../model/twopc-state';
 import { wakeStateWaiters } from '../model/waiters';
 import { hasNode } from '../node-mask';
 import { noteFarPrimaries } from '../state/note-far-primaries';
-import { refreshDerivedState, setState } from '../state/transaction';
+import { changeState, refreshDerivedState, setState } from '../state/transaction';
 import { changeClusterWide } from './coordinator';
 import { becomeUpToDate } from './remote-edit';
 
@@ -30,6 +31,18 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
     wakeStateWaiters(resource);
   });
   refreshDerivedState(resource, kind);
+}
+
+/** We agreed to a promotion and missed the verdict. That node may write without us, so our disks are Consistent, as after a lost Primary. */
+export function askAboutPromotion(resource: Resource): void {
+  if (!resource.usesQuorum || resource.isPrimary || hasPrimaryPeer(resource)) return;
+  changeState(resource, { tag: 'lost-peer', hard: true }, () => {
+    for (const { next } of resource.devices)
+      if (next.disk === DiskState.UpToDate) next.disk = DiskState.Consistent;
+  });
+  resource.soon(() => {
+    if (!resource.twopc.asksAboutLostPeer) askCluster(resource, 'lost-peer');
+  });
 }
 
 /** *In commit.* A peer that disconnected in an orderly way causes no such two-phase commit. */

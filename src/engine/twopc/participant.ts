@@ -43,6 +43,7 @@ import { noteLeftOut, noteVoteGiven } from './keep-votes';
 import { editRemoteChange, joiningPeer, remoteOptions } from './remote-edit';
 import { commitAgreedSize, prepareResize } from './remote-resize';
 import { isFarPromotion, validate } from './remote-vote';
+import { askAboutPromotion } from './ask-cluster';
 import { assumeOutdated, hasNoDiskToOutdate, restoreUpToDate, storesOutdated } from './store-outdated';
 import { sendSizes } from '../send/announce';
 
@@ -349,8 +350,10 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
 }
 function noteMissedVerdict(remote: RemoteTransaction): void {
   if (remote.answered !== 'P_TWOPC_YES') return;
-  if (isFarPromotion(remote)) remote.resource.twopc.missedPromotions++;
   noteConnect(remote);
+  if (!isFarPromotion(remote)) return;
+  remote.resource.twopc.missedPromotions++;
+  askAboutPromotion(remote.resource);
 }
 function noteConnect({ resource, isConnect, packet }: RemoteTransaction): void {
   if (isConnect) noteNeighbourConnect(resource, [packet.initiatorNodeId, packet.targetNodeId]);
