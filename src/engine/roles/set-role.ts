@@ -8,7 +8,7 @@ import { changeWord } from '../model/change-words';
 import { keepOwnData } from '../model/connect-options';
 import { syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
-import { type Device, type Resource, wantsBitmap } from '../model/objects';
+import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { type ChangeDone, type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
@@ -105,8 +105,8 @@ class RoleChange {
       if (remedies.has('trust-own-disk')) forceUpToDate(device);
       for (const peerDevice of device.peerDevices) {
         if (peerDevice.next.pdsk !== DiskState.DUnknown || !wantsBitmap(peerDevice)) continue;
-        const seen = outcome && hasNode(outcome.reachable, peerDevice.peerNodeId);
-        if (remedies.has('outdate-peers') || seen) peerDevice.next.pdsk = DiskState.Outdated;
+        if (remedies.has('outdate-peers') || isOutdatedByCommit(peerDevice, outcome))
+          peerDevice.next.pdsk = DiskState.Outdated;
       }
     }
   }
@@ -221,4 +221,13 @@ function tellPeers(resource: Resource, forced: boolean): void {
       sendState(peerDevice);
     }
   }
+}
+
+/**
+ * A disk that only our neighbours reach outdates itself when they forward the commit. That may never arrive, so under quorum the disk
+ * stays a voter, unless it would have to fence us before it is promoted.
+ */
+function isOutdatedByCommit(peer: PeerDevice, outcome: ClusterOutcome | undefined): boolean {
+  if (peer.resource.usesQuorum && peer.connection.options.fencing === 'dont-care') return false;
+  return outcome !== undefined && hasNode(outcome.reachable, peer.peerNodeId);
 }
