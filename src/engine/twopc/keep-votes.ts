@@ -1,7 +1,7 @@
 /** The only writer of `Resource.keepsVoteFor` and `leftOut` (facts/tiebreaker-vote.ts). */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
-import { type Connection, type Resource, wantsBitmap } from '../model/objects';
+import { type Connection, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { complement, hasNode, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';
 import { noteLeftDisks } from '../state/members';
 
@@ -10,16 +10,19 @@ const hasGoodDisk = ({ peerDevices }: Connection): boolean =>
   peerDevices.some(
     ({ now, reportedDisk }) => now.pdsk > DiskState.Outdated && reportedDisk > DiskState.Failed,
   );
-/** A sync target reports the end of its resync only once that is stored. */
+/** The peer may be UpToDate before it has told us: at the end of a resync, or beside the UpToDate disk of this Secondary. */
+const mayBeRaised = ({ now: { pdsk }, device, resource }: PeerDevice): boolean =>
+  pdsk === DiskState.Inconsistent ||
+  (pdsk >= DiskState.Negotiating && device.now.disk > DiskState.Outdated && !resource.isPrimary);
 const mayHaveGoodDisk = (connection: Connection): boolean =>
-  hasGoodDisk(connection) || connection.peerDevices.some(({ now }) => now.pdsk === DiskState.Inconsistent);
+  hasGoodDisk(connection) || connection.peerDevices.some(mayBeRaised);
 
 /** Called before the session ends. After an orderly disconnect, a two-phase commit, the remaining disks no longer count this peer. */
 export function keepVoteForLostPeer(connection: Connection): void {
   const { resource, peerNodeId, leftInOrder } = connection;
   if (leftInOrder) noteLeftDisk(connection);
   const stays = (other: Connection): boolean =>
-    other !== connection && other.now.cstate === ConnectionState.Connected && hasGoodDisk(other);
+    other !== connection && other.now.cstate === ConnectionState.Connected && mayHaveGoodDisk(other);
   const isGiven = leftInOrder && resource.connections.some(stays);
   const kept = hasQuorumWithUs(connection) && !isGiven ? nodeBit(peerNodeId) : NO_NODES;
   keepVotes(resource, (resource.keepsVoteFor & ~nodeBit(peerNodeId)) | kept);
@@ -49,7 +52,7 @@ export function noteVoteGiven(resource: Resource, joining: Connection | undefine
 /** Records the nodes that a two-phase commit did not reach, whoever coordinates it. */
 export function noteLeftOut(resource: Resource, reached: NodeMask): void {
   const neighbours = resource.connections.filter(({ peerNodeId }) => hasNode(reached, peerNodeId));
-  if (neighbours.some(hasGoodDisk)) resource.leftOut |= complement(reached);
+  if (neighbours.some(mayHaveGoodDisk)) resource.leftOut |= complement(reached);
 }
 export function forgetLeftOut(resource: Resource): void {
   resource.leftOut = NO_NODES;

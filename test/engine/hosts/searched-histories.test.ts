@@ -904,6 +904,20 @@ test.each([
     'four-disks-io-error',
     'manager b; luck 55476; load seed=917 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=0 scatter=0.3 scattered=1024; lag a b 0.1 data,; lag a c 0.45 control,; lag b c 0.38 data,; jitter b c 1.4,; lag c a 0.3 data,; lag c b 0.32 data,; slow-disk d 0.62,; lag d b 0.81 control,; lag d c 1 data,; wait, 12 ms; refuse-writes c,; refuse-writes d, 4.1 ms; mend c,; slow-disk c 1.2,; wait; stop-service, 0.31 ms; start-service, 0.81 ms; mend d,; slow-disk d 4.7,; wait, 12000 ms; resize c',
   ],
+  [
+    'three-disks-linstor',
+    'no-take-over; luck 8792; stop-service; lag b c 19 data,; lag a c 1 data,; start-service, until a: role( Secondary -> Primary; cut a c, until completion 3; lag b c 370 data, 12 ms; kill a',
+  ],
+  [
+    'tiebreaker-io-error',
+    'luck 9634; stop-service; lag a c 1 data,; cut a b; start-service, until packet 5; freeze c, 20 ms; detach b',
+  ],
+  ['tiebreaker-io-error', 'stop-service; cut a b; start-service, until packet 5; cut a c'],
+  ['tiebreaker-io-error', 'idle; stop-service; cut a b; start-service, until packet 5; cut a c; busy'],
+  [
+    'two-disks-client',
+    'luck 87543; slow-disk b 35,; slow-attach a 340,; slow-votes b 25,; slow-votes c 1200,; write,; reset b c, until disk-operation 4; reset c a, until change 5; mend b,; wait, until change 14; reload c, until change 2; reset c b, until disk-operation 22; reload a,; reset c a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
