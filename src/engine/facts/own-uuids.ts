@@ -1,5 +1,6 @@
 /** The UUIDs that this node presents in a comparison (engine.md 5.4). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { reportsUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
@@ -26,11 +27,13 @@ const worksOn = ({ resource, exposedUuid }: Device, peer: PeerDevice): boolean =
 export const resolvedCurrentUuid = (device: Device, towards: PeerDevice): bigint =>
   resolvedCurrent(device, towards).uuid;
 
-/** Our UUIDs have changed since they were last sent to the peer (engine.md 2.7 step 4a). */
-export function announcedUuidsChanged(peerDevice: PeerDevice): boolean {
-  const { device, announced } = peerDevice;
+/** Our UUIDs, or whether we are stable, have changed since they were last sent to the peer (engine.md 2.7 step 4a). */
+export function announcedUuidsChanged(peerDevice: PeerDevice, isStable: boolean): boolean {
+  const { device, announced, connection } = peerDevice;
   if (device.backing === undefined || device.now.disk < DiskState.Negotiating)
     return device.exposedUuid !== announced.currentUuid;
+  const saidStable = (announced.uuidFlags & UUID_FLAG.STABLE) !== 0n;
+  if (saidStable !== isStable && !connection.capabilities.speaks84) return true;
   const bitmap = peerDevice.slot?.bitmapUuid ?? 0n;
   return resolvedCurrentUuid(device, peerDevice) !== announced.currentUuid || bitmap !== announced.bitmapUuid;
 }

@@ -151,12 +151,13 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
   if (peer.new.repl <= Off) return false;
   // All peers learn that we have the source's UUID now.
   if (node.peers.some(resyncFinished)) return true;
-  if (peer.old.repl === Off && announcedUuidsChanged(peer.peerDevice)) return true;
+  const wasStable = isStable(change, node, 'old');
+  if (peer.old.repl === Off && announcedUuidsChanged(peer.peerDevice, wasStable)) return true;
   // We have withdrawn an unused UUID (uuid/unused-uuids.ts), which would keep the peer's disk from becoming UpToDate.
   const { announced, device } = peer.peerDevice;
   const hasNoData = device.backing === undefined && !hasAccessibleData(node, 'new');
   if (isDemotion(change) && hasNoData && !sameUuid(announced.currentUuid, device.exposedUuid)) return true;
-  return isStable(change, node, 'old') !== isStable(change, node, 'new');
+  return wasStable !== isStable(change, node, 'new');
 }
 
 /** Step 4g: whether the change is sent to the peer as P_STATE. */
