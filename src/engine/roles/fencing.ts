@@ -1,5 +1,6 @@
 /** The fence-peer helper and what its exit code means (engine.md 13.2). */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { isStale } from '../facts/data-trust';
 import { atMostOutdated } from '../facts/derived';
 import { logLine } from '../model/object-log';
 import { type Connection, type Resource } from '../model/objects';
@@ -23,20 +24,30 @@ export function evaluateFencing(connection: Connection): void {
   fencePeer(connection, 'outdate-async', () => undefined);
 }
 
-/** Before a promotion (engine.md 8.1): fences the absent peers that are not known to be Outdated, one after the other. */
-export function fenceAll(resource: Resource, tag: string, done: (all: boolean) => void): void {
+export type IsFenced = (connection: Connection) => boolean;
+
+/**
+ * Before a promotion (engine.md 8.1): fences the absent peers that are not known to be Outdated, one after the other. Under quorum only a
+ * Primary keeps a distant disk Outdated (facts/absent-disk.ts), so the promotion asks the returned function who is fenced.
+ */
+export function fenceAll(resource: Resource, tag: string, done: (all: boolean) => void): IsFenced {
   const waiting = resource.connections.filter(
     (connection) =>
       connection.options.fencing !== 'dont-care' &&
       connection.now.cstate < ConnectionState.Connected &&
       highestPeerDisk(connection) > DiskState.Outdated,
   );
+  const fencedAfter = new Map<Connection, number>();
   const next = (all: boolean): void => {
     const connection = waiting.shift();
     if (connection === undefined) return done(all);
-    fencePeer(connection, tag, (fenced) => next(all && fenced));
+    fencePeer(connection, tag, (fenced) => {
+      if (fenced) fencedAfter.set(connection, connection.lastReconnectTime);
+      next(all && fenced);
+    });
   };
   next(true);
+  return (connection) => fencedAfter.get(connection) === connection.lastReconnectTime;
 }
 
 /** `done(true)`: the peer's disks are at most Outdated. */
@@ -54,8 +65,11 @@ export function fencePeer(connection: Connection, tag: string, done: (fenced: bo
   }
   const { lastReconnectTime } = connection;
   runHelper('fence-peer', connection, (exitCode) => {
-    applyExitCode(connection, exitCode, tag, connection.lastReconnectTime !== lastReconnectTime);
-    done(highestPeerDisk(connection) <= DiskState.Outdated);
+    const wasBack = connection.lastReconnectTime !== lastReconnectTime;
+    const isFenced = !wasBack && isStale(meaningOf(connection, exitCode)?.peerDisk ?? DiskState.DUnknown);
+    applyExitCode(connection, exitCode, tag, wasBack);
+    const hasQuorum = resource.devices.every(({ now }) => now.haveQuorum);
+    done((isFenced && hasQuorum) || highestPeerDisk(connection) <= DiskState.Outdated);
   });
 }
 
@@ -72,11 +86,13 @@ const MAY_BE_ALIVE = {
   peerDisk: DiskState.UpToDate,
 };
 
+const meaningOf = (connection: Connection, exitCode: number) =>
+  exitCode === 5 && highestOwnDisk(connection) !== DiskState.UpToDate ? MAY_BE_ALIVE : EXITS.get(exitCode);
+
 /** `wasBack`: the peer has been connected since the helper began, and may be UpToDate again. */
 function applyExitCode(connection: Connection, exitCode: number, tag: string, wasBack: boolean): void {
   const { resource } = connection;
-  const isUpToDate = highestOwnDisk(connection) === DiskState.UpToDate;
-  const exit = exitCode === 5 && !isUpToDate ? MAY_BE_ALIVE : EXITS.get(exitCode);
+  const exit = meaningOf(connection, exitCode);
   if (exit === undefined)
     return logLine(connection, 'error', `fence-peer helper broken, returned ${exitCode}`);
   logLine(connection, 'info', `fence-peer helper returned ${exitCode} (${exit.text})`);

@@ -25,7 +25,7 @@ import { compareAtNextState } from '../twopc/exchange';
 import { createUuidBeforeLeaving } from '../uuid/create-needed-uuid';
 import { newCurrentUuid } from '../uuid/new-current-uuid';
 import { whenAll } from '../when-all';
-import { fenceAll } from './fencing';
+import { fenceAll, type IsFenced } from './fencing';
 
 export interface RoleOptions {
   readonly force: boolean;
@@ -63,6 +63,7 @@ export function noteWhyPrimary(resource: Resource, reason: 'command' | 'openers'
 class RoleChange {
   private readonly promotes = this.role === Role.Primary;
   private tries = 0;
+  private isFenced: IsFenced | undefined;
   private readonly remedies = new Set<Remedy>();
 
   constructor(
@@ -103,12 +104,19 @@ class RoleChange {
     if (!this.promotes) return;
     for (const device of resource.devices) {
       if (remedies.has('trust-own-disk')) forceUpToDate(device);
-      for (const peerDevice of device.peerDevices) {
-        if (peerDevice.next.pdsk !== DiskState.DUnknown || !wantsBitmap(peerDevice)) continue;
-        if (remedies.has('outdate-peers') || isOutdatedByCommit(peerDevice, outcome))
-          peerDevice.next.pdsk = DiskState.Outdated;
-      }
+      for (const peer of device.peerDevices)
+        if (peer.next.pdsk === DiskState.DUnknown && this.outdates(peer, outcome))
+          peer.next.pdsk = DiskState.Outdated;
     }
+  }
+
+  private outdates(peer: PeerDevice, outcome: ClusterOutcome | undefined): boolean {
+    if (this.isFenced?.(peer.connection) && peer.device.now.haveQuorum) return true;
+    // A distant disk outdates itself when a neighbour forwards the commit. That may never arrive, so under quorum it stays a voter.
+    const getsCommit = outcome !== undefined && hasNode(outcome.reachable, peer.peerNodeId);
+    return (
+      wantsBitmap(peer) && (this.remedies.has('outdate-peers') || (getsCommit && !this.resource.usesQuorum))
+    );
   }
 
   private onResult(code: number, infoTexts: readonly string[]): void {
@@ -139,7 +147,7 @@ class RoleChange {
 
   private fence(): void {
     const { resource, options, remedies } = this;
-    fenceAll(resource, options.tag, (all) => {
+    this.isFenced = fenceAll(resource, options.tag, (all) => {
       if (!all && options.force) {
         logLine(resource, 'warning', 'Forced into split brain situation!');
         remedies.add('trust-own-disk');
@@ -221,13 +229,4 @@ function tellPeers(resource: Resource, forced: boolean): void {
       sendState(peerDevice);
     }
   }
-}
-
-/**
- * A disk that only our neighbours reach outdates itself when they forward the commit. That may never arrive, so under quorum the disk
- * stays a voter, unless it would have to fence us before it is promoted.
- */
-function isOutdatedByCommit(peer: PeerDevice, outcome: ClusterOutcome | undefined): boolean {
-  if (peer.resource.usesQuorum && peer.connection.options.fencing === 'dont-care') return false;
-  return outcome !== undefined && hasNode(outcome.reachable, peer.peerNodeId);
 }

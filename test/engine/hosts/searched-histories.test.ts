@@ -1121,3 +1121,13 @@ test('writes that a failed disk has lost get no peer ack, and cause no resyncs a
   // One for each attach, and one for `invalidate`.
   expect(trace.filter((line) => line.includes('Began resync as SyncTarget'))).toHaveLength(3);
 });
+
+test.each([
+  ['tiebreaker-io-error', 'stop-service; cut a b; start-service'],
+  ['tiebreaker-io-error', 'stop-service; cut a c; start-service'],
+  ['three-disks-io-error', 'stop-service; cut a b; start-service'],
+  ['three-disks-client-io-error', 'manager b; power-off b'],
+])('under quorum, a node is promoted once it has fenced its absent peer (%s: %s)', (layout, steps) => {
+  const history = [...(layouts.get(layout) ?? []), 'fencing resource-only', steps, 'expect a role Primary'];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
