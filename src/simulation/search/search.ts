@@ -5,6 +5,7 @@ import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { drawDepartures } from './draw-departures';
 import { drawHistory } from './draw-history';
+import { drawInterruption } from './draw-interruption';
 import { drawSplit } from './draw-split';
 import { type Limits, type Move, patternsWithin } from './patterns';
 import { shortenHistory } from './shorten-history';
@@ -49,6 +50,9 @@ const turnsOf = (layout: NamedLayout): number =>
 /** A search begins with what finds most in the least time: so often, each pattern alone on each layout of three nodes. */
 const PATTERN_ROUNDS = 5;
 
+/** Interruptions are short, and get more turns. */
+const SPLITS = [drawSplit, drawDepartures, drawInterruption, drawInterruption];
+
 interface Plan {
   readonly layout: NamedLayout | undefined;
   readonly pattern?: readonly Move[] | undefined;
@@ -71,7 +75,7 @@ export function searchOne(options: SearchOptions, index: number): Found | undefi
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const limits = (pattern && options.limits.at(-1)) ?? random.pick(options.limits);
-  const draw = options.splits === true ? random.pick([drawSplit, drawDepartures]) : drawHistory;
+  const draw = options.splits === true ? random.pick(SPLITS) : drawHistory;
   const { lines, findings, drawn } = draw(
     settings,
     seed,
