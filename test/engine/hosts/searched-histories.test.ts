@@ -919,6 +919,10 @@ test.each([
     'luck 87543; slow-disk b 35,; slow-attach a 340,; slow-votes b 25,; slow-votes c 1200,; write,; reset b c, until disk-operation 4; reset c a, until change 5; mend b,; wait, until change 14; reload c, until change 2; reset c b, until disk-operation 22; reload a,; reset c a',
   ],
   ['three-disks-io-error', 'isolate b; heal b c, until packet 6; cut c a'],
+  [
+    'tiebreaker-both',
+    'slow-disk a 1.7,; lag b c 0.85 data,; power-off a; up a, until disk-operation 3; write,; pull b, until disk-operation 7; mend b,; pull a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

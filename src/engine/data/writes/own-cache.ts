@@ -92,6 +92,12 @@ const getsOlderData = (node: DeviceChange): boolean =>
   !hasAccessibleData(node, 'old') &&
   node.peers.some((peer) => becomesUpToDate(peer) && mayLackAcknowledged(peer.peerDevice));
 
+/** Our disk is not Diskless yet, but a peer that lacks completed writes may return as UpToDate before that. */
+const leavesWithOnlyCopy = (node: DeviceChange): boolean =>
+  (node.new.disk === DiskState.Failed || node.new.disk === DiskState.Detaching) &&
+  !hasAccessibleData(node, 'new') &&
+  mayPeersLackWrites(node.device);
+
 /** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
 export function followOwnCache(node: DeviceChange): void {
   const { device, old, new: now, peers } = node;
@@ -104,6 +110,7 @@ export function followOwnCache(node: DeviceChange): void {
     return;
   }
   if (losesInherited(node) || getsOlderData(node)) failNextFlush(device, 'once');
+  if (io.flushFails === undefined && leavesWithOnlyCopy(node)) failNextFlush(device, 'unless-found');
   const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
@@ -124,7 +131,7 @@ export function followOwnCache(node: DeviceChange): void {
   // The first disk that returns decides, since the next writes build on its data.
   const first = io.flushFails === 'unless-found' ? peers.find(becomesUpToDate) : undefined;
   if (first === undefined) return;
-  io.flushFails = now.disk === DiskState.Diskless && hasKeptAllWrites(first.peerDevice) ? undefined : 'once';
+  io.flushFails = isDetached(now.disk) && hasKeptAllWrites(first.peerDevice) ? undefined : 'once';
 }
 /** The last disk that had a completed write has dropped it. */
 export function noteDroppedWrite({ io, resource }: Device): void {
