@@ -46,7 +46,6 @@ const mayPeersLackWrites = ({ peerDevices, exposedUuid, backing }: Device): bool
 /** The returning peer lost only its connection or its daemon, not its cache, and had acknowledged every completed write. */
 const hasKeptAllWrites = (peerDevice: PeerDevice): boolean =>
   peerDevice.connection.options.protocol === 'C' &&
-  peerDevice.refusedWrite === undefined &&
   peerSays(peerDevice, UUID_FLAG.RECONNECT) &&
   !peerMayLackWrites(peerDevice);
 
