@@ -100,9 +100,12 @@ function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlag
   return (peer !== undefined && !wantsBitmap(peer.peerDevice)) || (slotFlags & PeerFlag.OUTDATED) !== 0;
 }
 
-export function mayBeUpToDate(node: DeviceChange, side: Side): boolean {
+export const mayBeUpToDate = (node: DeviceChange, side: Side): boolean =>
+  mayReturnToUpToDate(node, side) && !hasReconcileHold(node.device) && fencingAcceptsAll(node, side);
+
+/** Under fencing, no disk is missing that may have newer data. */
+export function fencingAcceptsAll(node: DeviceChange, side: Side): boolean {
   const { device } = node;
-  if (!mayReturnToUpToDate(node, side) || hasReconcileHold(device)) return false;
   return peerSlotsOf(device).every((slot, id) => {
     if (id === device.resource.nodeId || (slot.flags & PeerFlag.FENCING) === 0 || !isAnnounced(slot))
       return true;

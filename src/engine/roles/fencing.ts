@@ -69,6 +69,8 @@ export function fencePeer(connection: Connection, tag: string, done: (fenced: bo
     const isFenced = !wasBack && isStale(meaningOf(connection, exitCode)?.peerDisk ?? DiskState.DUnknown);
     applyExitCode(connection, exitCode, tag, wasBack);
     const hasQuorum = resource.devices.every(({ now }) => now.haveQuorum);
+    // Without quorum the peer does not stay Outdated, and no later change would end the suspension. Quorum guards the writes from here.
+    if (isFenced && !hasQuorum) endSuspension(connection);
     done((isFenced && hasQuorum) || highestPeerDisk(connection) <= DiskState.Outdated);
   });
 }
@@ -108,13 +110,15 @@ function applyExitCode(connection: Connection, exitCode: number, tag: string, wa
   });
 }
 
+const endSuspension = (connection: Connection) =>
+  setState(connection, { suspFencing: false }, { tag: 'after-fencing', hard: true });
+
 /** Fencing resource-and-stonith: when may I/O go on (engine.md 13.2, last paragraph)? */
 export function resumeAfterFencing(connection: Connection): void {
   const { peerDevices, resource } = connection;
   if (peerDevices.length === 0) return;
-  const clear = () => setState(connection, { suspFencing: false }, { tag: 'after-fencing', hard: true });
   if (peerDevices.every(({ now }) => now.pdsk <= DiskState.Outdated)) {
-    createNeededUuids(resource, clear);
+    createNeededUuids(resource, () => endSuspension(connection));
   } else if (peerDevices.every(({ now }) => now.repl >= ReplicationState.Established)) {
     for (const { device, now } of peerDevices) {
       // A volume whose peer disk will not get the next write still needs its new UUID, although the peer is back.
@@ -122,6 +126,6 @@ export function resumeAfterFencing(connection: Connection): void {
       withdrawNeededUuid(device);
       resource.host.actions.newCurrentUuidSettled(device);
     }
-    clear();
+    endSuspension(connection);
   }
 }

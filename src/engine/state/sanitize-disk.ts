@@ -4,6 +4,7 @@ import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import {
   currentUuidOf,
+  fencingAcceptsAll,
   hasNewerUuidThan,
   hasReconcileHold,
   hasSeenNewerData,
@@ -89,11 +90,11 @@ export function upgradeOwnDisk(node: OpenDeviceChange, peer: OpenPeerDeviceChang
     raiseDisk(node.device, 'equal-peer');
 }
 
-/** A diskless Primary with other data is demoted, or the last disk that could have been newer has connected. */
+/** A diskless Primary with other data is demoted, or the last disk that could have been newer has connected or been attached. */
 function endsDoubt(node: OpenDeviceChange, { link, new: { pdsk } }: OpenPeerDeviceChange): boolean {
   const isDemoted = goes(link, 'peerRole', Role.Primary, Role.Secondary);
   if (isDemoted && pdsk === DiskState.Diskless) return !mayReturnToUpToDate(node, 'old');
-  return ceases((side) => hasSeenNewerData(node, side));
+  return ceases((side) => hasSeenNewerData(node, side) || !fencingAcceptsAll(node, side));
 }
 
 /**

@@ -923,6 +923,9 @@ test.each([
     'tiebreaker-both',
     'slow-disk a 1.7,; lag b c 0.85 data,; power-off a; up a, until disk-operation 3; write,; pull b, until disk-operation 7; mend b,; pull a',
   ],
+  ['three-disks', 'fencing resource-and-stonith; isolate b; power-off c'],
+  ['tiebreaker', 'fencing resource-and-stonith; isolate a'],
+  ['tiebreaker-io-error', 'fencing resource-and-stonith; luck 169; detach a; pull b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
