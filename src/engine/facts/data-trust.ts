@@ -103,9 +103,14 @@ function fencingAccepts(peer: PeerDeviceChange | undefined, side: Side, slotFlag
 export const mayBeUpToDate = (node: DeviceChange, side: Side): boolean =>
   mayReturnToUpToDate(node, side) && !hasReconcileHold(node.device) && fencingAcceptsAll(node, side);
 
-/** Under fencing, no disk is missing that may have newer data. */
+/** Under fencing, no disk is missing that may have newer data. A diskless Primary that exposes our UUID rules that out. */
 export function fencingAcceptsAll(node: DeviceChange, side: Side): boolean {
   const { device } = node;
+  const usesOurData = ({ peerDevice, link, [side]: { pdsk } }: PeerDeviceChange): boolean =>
+    link[side].peerRole === Role.Primary &&
+    isDetached(pdsk) &&
+    reportsUuid(peerDevice, currentUuidOf(device));
+  if (node.peers.some(usesOurData)) return true;
   return peerSlotsOf(device).every((slot, id) => {
     if (id === device.resource.nodeId || (slot.flags & PeerFlag.FENCING) === 0 || !isAnnounced(slot))
       return true;

@@ -926,6 +926,7 @@ test.each([
   ['three-disks', 'fencing resource-and-stonith; isolate b; power-off c'],
   ['tiebreaker', 'fencing resource-and-stonith; isolate a'],
   ['tiebreaker-io-error', 'fencing resource-and-stonith; luck 169; detach a; pull b'],
+  ['tiebreaker', 'fencing resource-and-stonith; pull a; pull b'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
