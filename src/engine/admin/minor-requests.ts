@@ -110,9 +110,10 @@ export function invalidate(device: Device, request: Invalidate, answer: Answer):
   const wanted = request.syncFromPeerNodeId ?? -1;
   const candidates = device.peerDevices.filter(({ peerNodeId }) => wanted < 0 || peerNodeId === wanted);
   const resetBitmap = request.resetBitmap !== false;
+  const wasConnected = device.resource.connections.some(isConnected);
   const tryNext = (): void => {
     const peerDevice = candidates.pop();
-    if (peerDevice === undefined) return invalidateAlone(device, answer);
+    if (peerDevice === undefined) return invalidateAlone(device, wasConnected, answer);
     const repl = resetBitmap ? ReplicationState.StartingSyncT : ReplicationState.WFBitMapT;
     agreeOnResync(peerDevice, repl, 'invalidate', (code, infoTexts) => {
       if (isSuccess(code) && !resetBitmap) resyncDifferingBlocks(peerDevice);
@@ -122,10 +123,10 @@ export function invalidate(device: Device, request: Invalidate, answer: Answer):
   };
   tryNext();
 }
-/** `invalidate` without a sync source. Refused while a peer is connected: ours may be a diskless Primary's only disk. */
-function invalidateAlone(device: Device, answer: Answer): void {
+/** `invalidate` without a sync source. Refused if a peer is connected, or was when the command came: ours may be the last current disk. */
+function invalidateAlone(device: Device, wasConnected: boolean, answer: Answer): void {
   const { resource } = device;
-  if (resource.connections.some(isConnected)) {
+  if (wasConnected || resource.connections.some(isConnected)) {
     const text = 'No connected peer can be the source. Connect one with a disk, or disconnect from all.';
     return answer(refuse(StateCode.NoUpToDateDisk, text));
   }

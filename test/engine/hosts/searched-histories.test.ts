@@ -927,6 +927,7 @@ test.each([
   ['tiebreaker', 'fencing resource-and-stonith; isolate a'],
   ['tiebreaker-io-error', 'fencing resource-and-stonith; luck 169; detach a; pull b'],
   ['tiebreaker', 'fencing resource-and-stonith; pull a; pull b'],
+  ['two-disks-client-io-error', 'invalidate a,; crash b,; write,; crash c'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
