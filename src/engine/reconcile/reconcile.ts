@@ -32,6 +32,7 @@ const isSame = (one: DueResync, other: DueResync): boolean =>
 /** To be called after every change of state, and when a peer's UUIDs or late out-of-sync bits have come. */
 export function reconcile(device: Device): readonly Waiting[] {
   const { scheduler } = device.resource.host.ports;
+  announceClearedSlots(device);
   raiseNewestData(device);
   const before = agendas.get(device);
   const now = scheduler.now();
@@ -55,7 +56,6 @@ export function reconcile(device: Device): readonly Waiting[] {
 
 function startDue(device: Device): void {
   const { scheduler } = device.resource.host.ports;
-  announceClearedSlots(device);
   for (const one of reconcile(device)) {
     if (scheduler.now() < one.since + one.due.patience) continue;
     one.since = Infinity;

@@ -7,7 +7,7 @@ import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
 import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
-import { hasNewerUuidThan, isInDoubt } from '../facts/data-trust';
+import { hasNewerUuidThan, isInDoubt, isStale } from '../facts/data-trust';
 import {
   authoritativeNodes,
   combinedDependency,
@@ -158,7 +158,15 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
     !hasNode(device.announcedOutOfSync, node) && device.backing?.bitmap.isReplaced(slot.bitmapIndex) !== true;
   const isWanted = comparesReads(peer) || (device.mayLackWrites && peer.resource.usesQuorum);
   if (isAway && isNews && !isWanted) return false;
-  return slotBits(device, slot.bitmapIndex) > 0;
+  return mayDiffer(device, node, slot.bitmapIndex);
+}
+
+/** Blocks that a peer takes from a third node are out of sync only in its own bitmap, not in ours. */
+function mayDiffer(device: Device, node: number, slot: number): boolean {
+  if (slotBits(device, slot) > 0) return true;
+  const peer = device.peerDeviceOf(node);
+  if (peer?.data.tookOtherData !== true || peer.now.repl < ReplicationState.Established) return false;
+  return peerSays(peer, OWN_UUID_FLAGS) && (peer.peerBits > 0 || isStale(peer.now.pdsk));
 }
 
 /**
@@ -317,7 +325,7 @@ export function announceClearedSlots(device: Device): void {
   const { backing, announcedOutOfSync } = device;
   if (backing === undefined || announcedOutOfSync === NO_NODES) return;
   for (const node of nodesIn(announcedOutOfSync))
-    if (backing.bitmap.count(backing.slotOf(node)) === 0) device.announcedOutOfSync &= ~nodeBit(node);
+    if (!mayDiffer(device, node, backing.slotOf(node))) device.announcedOutOfSync &= ~nodeBit(node);
   if (device.announcedOutOfSync === announcedOutOfSync) return;
   for (const peer of device.peerDevices)
     if (peer.now.repl >= ReplicationState.Established) sendUuids(peer, 0n);
