@@ -7,6 +7,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
 import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
 import { ceases, diskFails, goes, goesTo } from '../facts/transitions';
+import { hasYetToConfirmUuid } from '../facts/unflushed-writes';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 
@@ -33,7 +34,13 @@ function peerMissesNextWrite(change: StateChange, node: DeviceChange, peer: Peer
   const hasData = hasAccessibleData(node, 'old') || hasAccessibleData(node, 'new');
   const stopsGettingWrites =
     ceases((side) => getsWrites(peerDevice, peer[side], node[side])) && !isKnownToBeOlder(peerDevice);
-  if ((losesData(from, to) || stopsGettingWrites) && hasData) return true;
+  // Only UpToDate peers confirm a UUID. Without this one, a majority may not have stored it (uuid/await-cluster.ts).
+  const neverConfirms =
+    change.resource.usesQuorum &&
+    from === DiskState.UpToDate &&
+    to !== from &&
+    hasYetToConfirmUuid(peerDevice);
+  if ((losesData(from, to) || stopsGettingWrites || neverConfirms) && hasData) return true;
   return (
     from === DiskState.DUnknown &&
     (to === DiskState.Diskless || to === DiskState.Failed || to === DiskState.Outdated) &&
