@@ -64,8 +64,8 @@ export class Session {
   // --- the peer as a Primary without UpToDate data of its own
   /** The UUID that the peer exposes; 0 if unknown. */
   primaryWorksOn = 0n;
-  /** The UUIDs that the peer has created while our disk was being resynced. */
-  createdDuringSync: CreatedUuid[] = [];
+  /** The last UUIDs that the peer has created while our disk was UpToDate or being resynced. */
+  createdUuids: CreatedUuid[] = [];
 
   readonly peerBitmap = new PeerBitmap();
 

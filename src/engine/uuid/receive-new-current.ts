@@ -1,6 +1,7 @@
 /** A Primary has created a new current UUID (engine.md 4.6). */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { HISTORY_UUIDS } from '../../wire/uuids110';
 import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
 import { atMostOutdated, isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
 import { establishedPeers, isDiskful } from '../facts/peer-devices';
@@ -101,6 +102,8 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
     device.backing === undefined
       ? device.resource.isPrimary
       : device.now.disk === DiskState.UpToDate && begins;
+  const former = follows ? currentUuidOf(device) : before?.currentUuid;
+  if (primary && begins && former !== undefined) noteForEndOfSync(peerDevice, former, weakNodes);
   if (primary && follows && peerDevice.now.repl >= ReplicationState.Established) {
     // The Primary has just lost its disk. It may have voted for a change of ours that relied on that disk, so that change yields.
     if (peerDevice.now.pdsk === DiskState.UpToDate) device.resource.twopc.local?.yieldTo();
@@ -109,7 +112,6 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
     waitForSuperblock(peerDevice);
     return;
   }
-  if (primary && begins && before !== undefined) noteForEndOfSync(peerDevice, before.currentUuid, weakNodes);
   if (before !== undefined && isDiskful(peerDevice)) before.currentUuid = uuid;
   else notePeerUuids(peerDevice, uuidsOfCurrent(uuid, weakNodes));
   // The earlier report may have been a late packet from an aborted attempt to connect.
@@ -125,15 +127,18 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
 function outdateIfBehind(device: Device, uuid: bigint): void {
   if (isUnknownTo(device, uuid)) outdate(device);
 }
-/** Our disk gets the writes under the Primary's present UUID, but does not have all earlier ones yet. */
+/** Our disk gets the writes under the Primary's new UUID. A resync, even one that has yet to begin, may give it the source's former UUID. */
 function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask): void {
   const { device, session } = primary;
   const uuid = session.primaryWorksOn;
   // The Primary has withdrawn any earlier successor of `from`.
-  session.createdDuringSync = session.createdDuringSync.filter((one) => !sameUuid(one.from, from));
+  session.createdUuids = session.createdUuids
+    .filter((one) => !sameUuid(one.from, from))
+    .slice(-HISTORY_UUIDS);
   if (primary.now.repl < ReplicationState.Established || hasNode(weakNodes, device.resource.nodeId)) return;
-  if (!device.peerDevices.some(({ now }) => isSyncTarget(now.repl))) return;
-  session.createdDuringSync.push({ from, uuid, weak: weakNodes | nodeBit(primary.peerNodeId) });
+  const isTarget = device.peerDevices.some(({ now }) => isSyncTarget(now.repl));
+  if (!isTarget && device.now.disk !== DiskState.UpToDate) return;
+  session.createdUuids.push({ from, uuid, weak: weakNodes | nodeBit(primary.peerNodeId) });
 }
 /**
  * A resync has given us the UUID of `source`. If a diskless Primary has replaced it meanwhile, and writes to both of
@@ -142,8 +147,8 @@ function noteForEndOfSync(primary: PeerDevice, from: bigint, weakNodes: NodeMask
 export function followPrimaryAfterSync({ device, peerNodeId: source, known }: PeerDevice): void {
   if (device.now.disk !== DiskState.UpToDate) return;
   for (const primary of device.peerDevices) {
-    const begun = primary.session.createdDuringSync;
-    primary.session.createdDuringSync = [];
+    const begun = primary.session.createdUuids;
+    primary.session.createdUuids = [];
     if (primary.now.repl < ReplicationState.Established || !worksOnLast(primary, begun)) continue;
     for (const { from, uuid, weak } of begun) {
       if (hasNode(weak, source) || !sameUuid(superblockOf(device).currentUuid, from)) continue;

@@ -928,6 +928,22 @@ test.each([
   ['tiebreaker-io-error', 'fencing resource-and-stonith; luck 169; detach a; pull b'],
   ['tiebreaker', 'fencing resource-and-stonith; pull a; pull b'],
   ['two-disks-client-io-error', 'invalidate a,; crash b,; write,; crash c'],
+  [
+    'four-disks-client-io-error',
+    'load seed=14 writers=8 burst=0 later=6 think=10 eager=1 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; lag a c 0.18 data,; lag b e 0.29 data,; lag d a 0.13 data,; lag d c 0.11,; lag d e 1.5 control,; lag e a 0.11,; lag e b 0.59 control,; resize d',
+  ],
+  [
+    'three-disks-client-linstor',
+    'volumes 2; load later=6; lag b c 22,; slow-votes a 1000; slow-votes b 1700; slow-votes c 700; resize b',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=660 later=6 writers=4; lag c a 80,; lag b a 5,; slow-votes a 20,; slow-votes b 1700,; slow-votes c 5,; invalidate a, until change 1; kill b',
+  ],
+  [
+    'three-disks-client-io-error',
+    'load seed=500 later=6 writers=1; lag c b 5,; lag b c 22,; slow-votes a 20,; slow-votes b 1700,; slow-votes c 700,; resize b, until change 1; cut d a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
