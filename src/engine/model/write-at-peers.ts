@@ -12,6 +12,8 @@ export class WriteAtPeers {
   inSyncMask = 0;
   /** Peers whose disk is not UpToDate: a resync may still overwrite the write with the older block. */
   partialMask = 0;
+  /** The same, including those that were UpToDate by the time of their acknowledgement. */
+  targetMask = 0;
   /** Peers that had the write, and were lost while it was retained: other nodes may have resynced older blocks to them since. */
   leftMask = 0;
 
@@ -22,6 +24,7 @@ export class WriteAtPeers {
   }
   noteSyncTarget(peer: number): void {
     this.partialMask |= this.sentMask & peer;
+    this.targetMask |= this.partialMask;
   }
   /** False: no acknowledgement was awaited. */
   stopAwaitingAck(peer: number): boolean {

@@ -944,6 +944,10 @@ test.each([
     'three-disks-client-io-error',
     'load seed=500 later=6 writers=1; lag c b 5,; lag b c 22,; slow-votes a 20,; slow-votes b 1700,; slow-votes c 700,; resize b, until change 1; cut d a',
   ],
+  [
+    'four-disks-client-linstor',
+    'load seed=550 writers=8 burst=16 later=6 think=1 eager=1 flushes=0.15 blocks=4 sectors=12; volumes 2; lag b c 5 data,; lag a d 22,; lag b a 1.5 control,; slow-votes a 20,; slow-votes b 1700,; slow-votes c 700,; resize a, until change 9; cut e a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -45,10 +45,12 @@ export function losePart(connection: Connection, request: WriteRequest): void {
   const bit = bitOf(connection.peerNodeId);
   if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))
     resendFrom(request);
+  // The peer may have resynced its older block to a sync target that had the write. The restart follows the UUID that excludes the peer.
+  const mayBeUndone = (request.pendingMask & bit) !== 0 && (request.targetMask & ~bit) !== 0;
   if (request.stopAwaitingAck(bit)) request.device.peerDeviceOf(connection.peerNodeId)?.io.countPending(-1);
   request.giveUp(bit);
   // No disk has the write, but none refused it either: it restarts, since a disk may have returned meanwhile.
-  if (!request.completed && isOnNoDisk(request)) request.enter('restarts');
+  if (!request.completed && (mayBeUndone || isOnNoDisk(request))) request.enter('restarts');
 }
 const isDurableOn = ({ okMask, barrierMask }: WriteRequest, peer: number): boolean =>
   (okMask & ~barrierMask & peer) !== 0;
