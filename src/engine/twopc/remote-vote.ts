@@ -1,7 +1,7 @@
 /** A participant's own vote. */
 import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { currentUuidOf, isDetached, isTakenForUpToDate } from '../facts/data-trust';
+import { currentUuidOf, isDetached, isSetTo, isTakenForUpToDate } from '../facts/data-trust';
 import { actsAsEstablished, isInResync, isStartingSync } from '../facts/derived';
 import { isAboutToLeaveBehind, needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { hasOwnData } from '../facts/node-data';
@@ -96,16 +96,24 @@ function isOfferBeforeOurEnd({ affected, packet }: RemoteTransaction): boolean {
   return isResync && peer?.decision?.endedAs !== undefined && isInResync(peer.now.repl);
 }
 
-/** A node without good data of its own wants to be promoted, and has not been told yet that our disk is no longer UpToDate. */
+/** A node wants to be promoted, and has not been told yet that our disk is no longer UpToDate, or that it has newer data. */
 function countsOnFormerState(remote: RemoteTransaction): boolean {
   const initiator = remote.resource.connectionTo(remote.packet.initiatorNodeId);
   const isForced = changedField(remote.packet, 'disk') === DiskState.UpToDate;
   const isMisled = (peer: PeerDevice): boolean =>
     peer.now.repl > ReplicationState.Off &&
-    peer.now.pdsk !== DiskState.UpToDate &&
-    (isTakenForUpToDate(peer) || (!isForced && hasNoDataInReach(peer)));
+    (peer.now.pdsk === DiskState.UpToDate
+      ? !isForced && hasMissedOurUuid(peer)
+      : isTakenForUpToDate(peer) || (!isForced && hasNoDataInReach(peer)));
   return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
+
+/** A Primary has created our current UUID without this peer. The stored vote refuses such a disk only when it connects. */
+const hasMissedOurUuid = ({ resource, device, slot, peerUuid }: PeerDevice): boolean =>
+  resource.usesQuorum &&
+  !resource.isPrimary &&
+  isSetTo(slot?.bitmapUuid ?? 0n, peerUuid) &&
+  !sameUuid(peerUuid, currentUuidOf(device));
 
 /**
  * We have just become Outdated and see no UpToDate disk, so the peer may rely on our former state: our vote, on the control stream, would

@@ -948,6 +948,10 @@ test.each([
     'four-disks-client-linstor',
     'load seed=550 writers=8 burst=16 later=6 think=1 eager=1 flushes=0.15 blocks=4 sectors=12; volumes 2; lag b c 5 data,; lag a d 22,; lag b a 1.5 control,; slow-votes a 20,; slow-votes b 1700,; slow-votes c 700,; resize a, until change 9; cut e a',
   ],
+  [
+    'three-disks-client-linstor',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 9; cut d a, 186 ms; lag b a 300 data,; lag c a 300 data,; kill d',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
