@@ -97,7 +97,7 @@ function takenForCurrent(
     : undefined;
 }
 
-/** A stored vote refuses a node that connects, not one that is connected and UpToDate. */
+/** A stored vote refuses only a node that connects. A connected one is stopped by a disk with the newer UUID, which may fail first. */
 function hasVotesAlready(node: ManagedNode): boolean {
   const { device, peers } = node;
   if (!node.diskIsUpToDate || node.isPrimary || device?.now.haveQuorum !== true) return false;
