@@ -39,7 +39,7 @@ export const isSetTo = (recorded: bigint, uuid: bigint): boolean =>
  * resynced first. A diskless Secondary's exposed UUID counts too, if this disk does not know it.
  */
 export function mayReturnToUpToDate(node: DeviceChange, side: Side): boolean {
-  if (holdsOlderData(node, side) || missesFarWrites(node.device.resource)) return false;
+  if (lacksOwnWrites(node.device) || missesFarWrites(node.device.resource)) return false;
   if (hasSeenNewerData(node, side) || primaryUsesOtherData(node, side)) return false;
   return !node.peers.some(
     ({ peerDevice, link, [side]: { pdsk } }) =>
@@ -126,16 +126,16 @@ export function standsForExposed({ exposedUuid, known: { unannouncedUuid } }: De
   return sameUuid(unannouncedUuid.uuid, uuid) && sameUuid(unannouncedUuid.predecessor, exposedUuid);
 }
 
-/**
- * The Primary has written without this disk, and has no other UpToDate disk now: this one lacks those writes (engine.md
- * 9.1, code 150).
- */
-export function holdsOlderData({ device, peers }: DeviceChange, side: Side): boolean {
+/** This Primary has written under a UUID that its disk does not have. */
+function lacksOwnWrites(device: Device): boolean {
   const { resource, exposedUuid, backing } = device;
   if (!resource.isPrimary || exposedUuid === 0n || backing === undefined) return false;
-  if (hasUpToDatePeer(peers, side)) return false;
   return !standsForExposed(device, backing.superblock.currentUuid);
 }
+
+/** No UpToDate peer could resync those writes (engine.md 9.1, code 150). */
+export const holdsOlderData = ({ device, peers }: DeviceChange, side: Side): boolean =>
+  lacksOwnWrites(device) && !hasUpToDatePeer(peers, side);
 
 /**
  * A Primary without UpToDate data of its own depends on its exposed UUID. A peer with another UUID, usually an older one, must not become
