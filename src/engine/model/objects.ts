@@ -362,8 +362,8 @@ const NOTHING_ANNOUNCED = {
   uuidFlags: 0n,
   dirtyBits: 0,
   disk: DiskState.Diskless as DiskState,
-  /** When a state with a different `disk` was last sent. */
-  diskChangedAt: -Infinity,
+  /** When a state was last sent in which our disk ceased to be UpToDate. */
+  upToDateUntil: -Infinity,
 };
 
 /** What our out-of-sync bits for a peer do not show about its disk. It outlasts the connection (out-of-sync/peer-data.ts). */

@@ -7,7 +7,7 @@ import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
 import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
-import { hasNewerUuidThan, isInDoubt, isStale } from '../facts/data-trust';
+import { hasNewerUuidThan, isInDoubt, isStale, isTakenForUpToDate } from '../facts/data-trust';
 import {
   authoritativeNodes,
   combinedDependency,
@@ -287,8 +287,8 @@ export function sendState(peerDevice: PeerDevice): void {
   sendBehindUuids(peerDevice, () => {
     const state = stateToWire(stateWord(peerDevice), connection.agreedProtocol);
     connection.link.sendData({ type: 'P_STATE', volume: device.vnr, state });
-    if (peerDevice.announced.disk !== device.now.disk)
-      noteAnnounced(peerDevice, { disk: device.now.disk, diskChangedAt: device.resource.time });
+    if (isTakenForUpToDate(peerDevice)) noteAnnounced(peerDevice, { upToDateUntil: device.resource.time });
+    if (peerDevice.announced.disk !== device.now.disk) noteAnnounced(peerDevice, { disk: device.now.disk });
   });
 }
 /** Sends our role after a demotion. */

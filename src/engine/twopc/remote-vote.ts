@@ -104,7 +104,7 @@ function countsOnFormerState(remote: RemoteTransaction): boolean {
     peer.now.repl > ReplicationState.Off &&
     (peer.now.pdsk === DiskState.UpToDate
       ? !isForced && hasMissedOurUuid(peer)
-      : isTakenForUpToDate(peer) || (!isForced && hasNoDataInReach(peer)));
+      : isTakenForUpToDate(peer) || (!isForced && mayOvertakeState(peer)));
   return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
 
@@ -116,16 +116,16 @@ const hasMissedOurUuid = ({ resource, device, slot, peerUuid }: PeerDevice): boo
   !sameUuid(peerUuid, currentUuidOf(device));
 
 /**
- * We have just become Outdated and see no UpToDate disk, so the peer may rely on our former state: our vote, on the control stream, would
- * overtake the P_STATE. This lasts only for `timeout`, since the peer may reach a disk that is not configured here.
+ * Our disk has just ceased to be UpToDate, and the peer may rely on it: our vote, on the control stream, would overtake the P_STATE. Beside
+ * a Consistent disk, others have lost the same Primary. This lasts only for `timeout`, since the peer may reach a disk that we do not.
  */
-const hasNoDataInReach = ({ device, connection, announced, now }: PeerDevice): boolean =>
-  device.now.disk === DiskState.Outdated &&
-  device.resource.time - announced.diskChangedAt < connection.options.timeout * 100 &&
-  now.pdsk <= DiskState.Inconsistent &&
-  device.peerDevices.every((other) =>
-    other.now.pdsk === DiskState.DUnknown ? !wantsBitmap(other) : other.now.pdsk <= DiskState.Outdated,
-  );
+const mayOvertakeState = ({ device, connection, announced }: PeerDevice): boolean =>
+  device.now.disk < DiskState.UpToDate &&
+  device.resource.time - announced.upToDateUntil < connection.options.timeout * 100 &&
+  (device.now.disk === DiskState.Consistent || device.peerDevices.every(hasNoGoodDisk));
+
+const hasNoGoodDisk = (peer: PeerDevice): boolean =>
+  peer.now.pdsk === DiskState.DUnknown ? !wantsBitmap(peer) : peer.now.pdsk <= DiskState.Outdated;
 
 export const isFarPromotion = (remote: RemoteTransaction): boolean =>
   changedField(remote.packet, 'role') === Role.Primary && !remote.isConnect;
