@@ -1,9 +1,11 @@
 /** Current UUIDs under which no write has completed, and which can be taken back (uuid/unused-uuids.ts). */
+import { DiskState } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
-import { lineageOf, remembers, sameUuid } from '../model/lineage';
+import { lineageOf, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { superblockOf } from '../model/meta-data';
-import { type Device } from '../model/objects';
+import { type Device, type PeerDevice } from '../model/objects';
 import { currentUuidOf, isSetTo } from './data-trust';
+import { hasDisk } from './derived';
 
 /** `KnownUuids.unusedUuids`, if the exposed UUID is still one of them. */
 export function chainOf({ exposedUuid, known: { unusedUuids } }: Device): readonly bigint[] {
@@ -18,6 +20,17 @@ export function skippedUuids(device: Device): readonly bigint[] {
 
 export const precedesExposed = ({ known }: Device, uuid: bigint): boolean =>
   known.exposedUuidPredecessors.some((predecessor) => isSetTo(predecessor, uuid));
+
+/**
+ * The peer reported `uuid` before it got the one that we created while diskless, and counts as having the new one (engine.md 4.4).
+ * Otherwise we would expose the previous UUID again, or take that peer for Outdated.
+ */
+export function crossedOurNewUuid(peer: PeerDevice, uuid: bigint): boolean {
+  const { device, now } = peer;
+  if (!device.resource.isPrimary || device.now.disk === DiskState.UpToDate) return false;
+  // Without a disk here, the report belongs to a handshake or an attach.
+  return hasDisk(now) && reportsUuid(peer, device.exposedUuid) && precedesExposed(device, uuid);
+}
 
 /** The UUIDs that stand for the data which this node exposes. */
 export const equivalentUuids = (device: Device): readonly bigint[] => [

@@ -5,6 +5,7 @@ import { HISTORY_UUIDS } from '../../wire/uuids110';
 import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
 import { atMostOutdated, isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
 import { establishedPeers, isDiskful } from '../facts/peer-devices';
+import { crossedOurNewUuid } from '../facts/unused-uuid';
 import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { outOfSyncBits, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -87,6 +88,8 @@ function announce(from: PeerDevice, got: NodeMask): void {
 /** A diskless node reports its exposed UUID (P_CURRENT_UUID). */
 export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNodes: NodeMask): void {
   const { device, connection } = peerDevice;
+  const primary = connection.now.peerRole === Role.Primary;
+  if (!primary && crossedOurNewUuid(peerDevice, uuid)) return;
   const before = peerDevice.uuids;
   const movedOn = hasMovedOn(peerDevice, uuid);
 
@@ -94,7 +97,6 @@ export function receiveCurrentUuid(peerDevice: PeerDevice, uuid: bigint, weakNod
   noteNode(peerDevice);
   noteExposedByPeer(peerDevice, uuid);
   storeVote(device);
-  const primary = connection.now.peerRole === Role.Primary;
   // Only a UUID that has just changed is taken, not one that the Primary created on its own disk before ours was attached.
   const begins = !reportsUuid(peerDevice, uuid);
   // A disk that is not UpToDate lacks earlier writes, so it must not take the UUID. A diskless Secondary takes it only if it reaches a disk.

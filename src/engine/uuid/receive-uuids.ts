@@ -2,10 +2,10 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { actsAsEstablished, hasDisk, isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import { actsAsEstablished, isStable, isSyncTarget, weakNodes } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
-import { precedesExposed, skippedUuids } from '../facts/unused-uuid';
+import { crossedOurNewUuid, skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -47,7 +47,7 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   }
   noteReportedUuid(peerDevice, received);
   noteReportedBasis(peerDevice, received);
-  if (crossedOurNewUuid(peerDevice, received))
+  if (crossedOurNewUuid(peerDevice, received.currentUuid))
     assumeNewCurrent(received, device.exposedUuid, weakNodes(committedDevice(device), 'new'));
 
   const hasMovedOn = !sameUuid(peerDevice.peerUuid, received.currentUuid);
@@ -87,18 +87,6 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
   if (!leftBehind || !actsAsEstablished(peerDevice.now.repl)) return followUp(peerDevice, flags);
   sendUuids(peerDevice, UUID_FLAG.RESYNC);
   return 'resync-after-unstable';
-}
-
-/**
- * The peer sent these UUIDs before it got the one that we created while diskless, and counts as having the new one (engine.md 4.4).
- * Otherwise we would expose the previous UUID again, and our old disk would be treated as current.
- */
-function crossedOurNewUuid(peer: PeerDevice, received: PeerUuids): boolean {
-  const { device, now } = peer;
-  if (device.resource.now.role !== Role.Primary || device.now.disk === DiskState.UpToDate) return false;
-  // These UUIDs belong to a handshake, or to a disk that the peer is attaching.
-  if (!hasDisk(now)) return false;
-  return reportsUuid(peer, device.exposedUuid) && precedesExposed(device, received.currentUuid);
 }
 
 /**
