@@ -6,6 +6,8 @@ export class KnownUuids {
   exposedUuidPredecessors: readonly bigint[] = [];
   /** Without a disk: the last UUID under which a write completed, and those created since. See uuid/unused-uuids.ts. */
   unusedUuids: readonly bigint[] = [];
+  /** This Primary has been without an UpToDate disk of its own at some time since its promotion. */
+  hasUsedPeersData = false;
   /** The current UUID of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
   /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */

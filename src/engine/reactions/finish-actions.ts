@@ -1,5 +1,5 @@
 /** Finish actions: part of the commit itself, `now` still shows the old state (engine.md 2.6). */
-import { DiskState } from '../../control/contract/states';
+import { DiskState, Role } from '../../control/contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { noteUnstableResyncs } from '../data/resync/source-stability';
 import { giveUpConfirmation } from '../data/writes/complete-write';
@@ -84,6 +84,8 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
     device.newUuid.withdraw();
     takeBackOnDemotion(device);
   }
+  if (change.new.role !== Role.Primary) device.known.hasUsedPeersData = false;
+  else if (node.new.disk !== DiskState.UpToDate) device.known.hasUsedPeersData = true;
   const isShared = sharesCurrentUuid(change, node);
   const isOutdated = getsOutdated(node);
   if (isShared || isOutdated) takeBackUnstored(device);

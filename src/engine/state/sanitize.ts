@@ -50,7 +50,7 @@ export function sanitize(change: OpenChange, options: ChangeOptions): Transactio
   settleFarPrimaries(change);
   for (const node of change.devices) {
     sanitizeDevice(change, node, options, notes);
-    if (maybeCrashedPrimary || losesSoleAuthority(node)) doubtAfterLostPrimary(change, node);
+    if (maybeCrashedPrimary) doubtAfterLostPrimary(change, node);
   }
   sanitizeResource(change, options);
   return notes;
@@ -170,13 +170,6 @@ function doubtAfterLostPrimary(change: OpenChange, node: OpenDeviceChange): void
   if (node.new.disk !== DiskState.UpToDate || change.old.role !== Role.Secondary) return;
   if (!isSoleAuthority(node)) node.new.disk = DiskState.Consistent;
 }
-
-/** A resync ends before the cluster has said whether the lost Primary goes on. It may do so with that peer's disk. */
-const losesSoleAuthority = ({ device: { resource }, peers }: OpenDeviceChange): boolean =>
-  resource.usesQuorum &&
-  resource.twopc.asksAboutLostPeer &&
-  peers.some((peer) => goes(peer, 'pdsk', DiskState.Inconsistent, DiskState.UpToDate)) &&
-  resource.connections.some(({ lostPrimary }) => lostPrimary !== undefined);
 
 /** The lost Primary had no good disk, and no remaining peer has one. */
 const isSoleAuthority = ({ peers }: OpenDeviceChange): boolean =>

@@ -24,14 +24,19 @@ const isOutdatedFromAfar = ({ now, resource, peerNodeId }: PeerDevice): boolean 
   now.pdsk === DiskState.Outdated &&
   hasNode(resource.members, peerNodeId);
 
+/** A lost peer stays UpToDate if it sees no other good disk (state/sanitize.ts). It may not have heard that the resyncs have ended. */
+const mayLeaveUpToDateDisk = ({ resource, now, known }: Device): boolean =>
+  resource.usesQuorum && now.haveQuorum && known.hasUsedPeersData;
+
 /**
  * Waits, if needed before the UUID is created, for the two-phase commit that follows the loss of a peer. That commit refreshes the peers'
  * reports, outdates the lost peer if others reach it, and decides which of two Primaries keeps quorum.
  */
 export function whenClusterHasAnswered(device: Device, done: () => void): void {
   const { resource } = device;
-  const hasAnswered = (): boolean =>
-    !resource.twopc.asksAboutLostPeer || !(lacksMajority(device) || awaitsPrecedence(resource));
+  const needsAnswer = (): boolean =>
+    lacksMajority(device) || mayLeaveUpToDateDisk(device) || awaitsPrecedence(resource);
+  const hasAnswered = (): boolean => !resource.twopc.asksAboutLostPeer || !needsAnswer();
   whenState(resource, hasAnswered, done);
 }
 

@@ -952,6 +952,30 @@ test.each([
     'three-disks-client-linstor',
     'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 9; cut d a, 186 ms; lag b a 300 data,; lag c a 300 data,; kill d',
   ],
+  [
+    'three-disks-client-linstor',
+    'load seed=502 writers=8 later=6 eager=1 reads=0.1 blocks=4 sectors=40; slow-disk b 16,; slow-disk c 42,; throttle 1, 1 ms; verify b a; verify a c, 500 ms; verify b c, 500 ms; reload b, 0.11 ms; kill d',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 9; lag c a 20 data,; cut d a,; unplug a b,; wait, 186 ms; lag b a 300 data,; lag c a 300 data,; wait, until completion 24; kill d,; kill b,; force-detach c',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 9; lag b a 200 data,; unplug d a,; wait, 266 ms; wait, until completion 10; kill d',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 8; lag b a 200 data,; lag c a 20 data,; reset d a,; wait, 204 ms; kill d,; force-detach b,; force-detach c',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6358; resize a, until change 9; lag b a 20 data,; lag c a 20 data,; reset d a,; wait, until completion 36; lag b a 300 data,; lag c a 300 data,; wait, until completion 4; kill d,; kill b',
+  ],
+  [
+    'three-disks-linstor',
+    'load seed=3 writers=8 burst=16 later=6 think=1 eager=1 flushes=0.15 blocks=4; pull a; throttle 10, 1 ms; pull c; mend c, 100 ms; mend a, 100 ms;  lag a b 300 data,; lag c b 300 data,; unthrottle, until a: Resync done; wait, 120 ms; cut a b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
