@@ -81,10 +81,14 @@ const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
   old.repl !== ReplicationState.Ahead &&
   now.repl === ReplicationState.Ahead;
 
-/** We stop writing to an UpToDate peer that still has a bitmap UUID. Our current UUID may be on its way to it. */
+/**
+ * We stop writing to a peer that still has a bitmap UUID: it was UpToDate, or has ended a resync below that. Its report may be older than
+ * our current UUID, which it has taken since.
+ */
 const mayTakeSentUuid = (change: StateChange, { peerDevice, old, new: now }: PeerDeviceChange): boolean =>
   change.new.role === Role.Primary &&
-  old.pdsk === DiskState.UpToDate &&
+  (old.pdsk === DiskState.UpToDate ||
+    (shouldReplicate(old) && now.repl > ReplicationState.Off && now.pdsk > old.pdsk)) &&
   now.pdsk !== DiskState.UpToDate &&
   (peerDevice.slot?.bitmapUuid ?? 0n) !== 0n;
 
