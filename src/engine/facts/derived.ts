@@ -198,6 +198,9 @@ export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
 export const isConnected = (connection: Connection): boolean =>
   connection.now.cstate === ConnectionState.Connected && connection.link.up;
 
+/** Replies to P_FLUSH_REQUESTS are outstanding, so the resync cannot end yet. */
+export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
+
 export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => openCount > 0 && !writable;
 
 export const isOpenForWriting = ({ openCount, writable }: Device): boolean => openCount > 0 && writable;

@@ -4,9 +4,17 @@
  * (`clearByReport`), unless we have newer knowledge of the third node. Peer acks arrive in the order of the writes, so only resync data can
  * be newer than one.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { actsAsEstablished, isSync, isSyncTarget, peerSays } from '../facts/derived';
+import {
+  actsAsEstablished,
+  awaitsFlush,
+  hasPrimaryPeer,
+  isOrBecomesSyncTarget,
+  isSync,
+  isSyncTarget,
+  peerSays,
+} from '../facts/derived';
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { sourceRunOf } from '../model/resync-run';
@@ -23,6 +31,7 @@ export function stillTrue(
   const { device } = reporter;
   const third = device.peerDeviceOf(node);
   if (third !== undefined && (isForBothToSettle(third) || isSourceAhead(third, reporter))) return [];
+  if (third !== undefined && asOf !== 0 && mayLagBehindSource(reporter, third)) return [];
   const seen = verifiedPosition(reporter);
   const replaced = third && isSync(third.now.repl) ? (sourceRunOf(third)?.outdatedReplies ?? []) : [];
   return device.io.recentWrites
@@ -48,6 +57,15 @@ const haveParted = (third: PeerDevice, reporter: PeerDevice): boolean =>
 /** For a range, other UUIDs matter only if the third node is our source: a target's UUID differs, but its resynced blocks are equal. */
 const isSourceAhead = (third: PeerDevice, reporter: PeerDevice): boolean =>
   isSyncTarget(third.now.repl) && haveParted(third, reporter);
+/**
+ * Our source may have a Primary's write that we were not sent, and that had not reached the reporter yet. A reporter that resyncs us has
+ * set the bits of all such writes here when the Primary's flush is acknowledged (data/writes/flush-requests.ts).
+ */
+function mayLagBehindSource({ resource, connection, now }: PeerDevice, source: PeerDevice): boolean {
+  if (resource.isPrimary || connection.now.peerRole === Role.Primary) return false;
+  const knowsMissedWrites = isSyncTarget(now.repl) && hasPrimaryPeer(resource) && !awaitsFlush(resource);
+  return isOrBecomesSyncTarget(source.now.repl) && !knowsMissedWrites;
+}
 /** No report clears our bits for a node that has refused their resync, or is absent and may lack a lost Primary's writes. */
 const isForBothToSettle = ({ data, session, now }: PeerDevice): boolean =>
   session.isResyncRefused || (data.hasWritesInDoubt && now.repl === ReplicationState.Off);

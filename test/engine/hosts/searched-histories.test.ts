@@ -976,6 +976,18 @@ test.each([
     'three-disks-linstor',
     'load seed=3 writers=8 burst=16 later=6 think=1 eager=1 flushes=0.15 blocks=4; pull a; throttle 10, 1 ms; pull c; mend c, 100 ms; mend a, 100 ms;  lag a b 300 data,; lag c b 300 data,; unthrottle, until a: Resync done; wait, 120 ms; cut a b',
   ],
+  [
+    'three-disks-client-linstor',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; slow-disk c 20,; resize a, until change 9; lag b a 200 data,; reset d a,; wait, 102 ms; lag b a 300 data,; lag c a 300 data,; wait, until completion 23; kill d,; force-detach b,; force-detach c',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=140 writers=8 burst=0 later=6 think=5 eager=1 flushes=0.15 blocks=32 sectors=12; luck 1134; lag c a 200 data,; lag c b 30,; resize b, until change 6; isolate d, 82 ms; crash b',
+  ],
+  [
+    'three-disks-client-linstor',
+    'load seed=490 writers=2 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 5242; kill a, 500 ms; lag d c 200 data,; up a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -4,7 +4,7 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { type BackingDevice } from '../../disk/backing-device';
 import { flushBefore } from '../../disk/meta-data-writer';
 import { hasNewerUuidThan } from '../../facts/data-trust';
-import { isConnected, isSyncSource, peerSays } from '../../facts/derived';
+import { awaitsFlush, isConnected, isSyncSource, peerSays } from '../../facts/derived';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { missesFarWrites } from '../../facts/far-primaries';
 import { syncAgain } from '../../handshake/resync-after-unstable';
@@ -27,7 +27,6 @@ import { finishResyncAsTarget } from '../../uuid/resync-uuids';
 import { whenAll } from '../../when-all';
 import { handleFlushError } from '../disk/disk-errors';
 import { namesAsPrimary } from '../peers';
-import { awaitsFlush } from '../writes/flush-requests';
 import { isInFullSync } from './smaller-resync';
 import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './source-stability';
 

@@ -3,7 +3,7 @@ import { ReplicationState } from '../../../control/contract/states';
 import { FEATURE, maxBioSize } from '../../../wire/features';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isZero } from '../../disk/keep-holes';
-import { isConnected } from '../../facts/derived';
+import { awaitsFlush, isConnected } from '../../facts/derived';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
 import { pauseReading } from '../../model/packet-handler';
@@ -14,7 +14,6 @@ import { noteDependency, overlapsUnnamedPrimary, usesDagtags } from '../../out-o
 import { takeNewBits } from '../../out-of-sync/set-bits';
 import { fieldsOf, withSyncId } from '../block-packets';
 import { isStillConnected } from '../peers';
-import { awaitsFlush } from '../writes/flush-requests';
 import { passEnded } from './resync-end';
 import { awaitsLargerResync } from './smaller-resync';
 import { MOST_HOLE_BLOCKS, MOST_HOLE_REQUESTS, skipsHoles } from './source-holes';

@@ -6,7 +6,7 @@
 import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
 import { NO_VOLUME } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
-import { gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
+import { awaitsFlush, gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
 import { becomes } from '../../facts/transitions';
 import { type FlushRequest } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
@@ -33,9 +33,6 @@ const isPrimaryOfSource = ({ resource, peerNodeId }: Connection): boolean =>
   );
 
 // --- the target of a resync
-
-/** Replies are outstanding, so the resync cannot end yet. */
-export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
 
 /** Sends P_FLUSH_REQUESTS when a resync begins or meets a new Primary, and stops waiting for lost peers (engine.md 2.7 step 6). */
 export function followFlushes({ resource, devices }: StateChange): void {
