@@ -89,12 +89,20 @@ class Drawing {
 
   begin(): void {
     for (const node of this.cluster.nodes) this.drawSpeeds(node, node.peers);
+    if (this.style !== 'plain' && this.random.chance(0.2)) this.backlog();
     for (const [verb, least, most] of DELAYS)
       if (this.style !== 'plain' && this.random.chance(0.1))
         for (const { letter } of this.cluster.nodes)
           this.line(`${verb} ${letter} ${this.between(least, most)},`);
     if (this.style !== 'plain' && this.random.chance(THROTTLED)) this.throttle();
     if (this.random.chance(0.7)) this.line(`wait, ${this.shortly()} ms`);
+  }
+
+  /** A node's data streams fall so far behind that a connect, a resync or a promotion ends before a packet has arrived. */
+  private backlog(): void {
+    const { letter, peers } = this.random.pick(this.cluster.nodes);
+    for (const peer of peers.filter(() => this.random.chance(0.6)))
+      this.line(`lag ${letter} ${peer.letter} ${this.between(100, 250)} data,`);
   }
 
   private throttle(): void {
