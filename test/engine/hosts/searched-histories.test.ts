@@ -988,6 +988,10 @@ test.each([
     'three-disks-client-linstor',
     'load seed=490 writers=2 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 5242; kill a, 500 ms; lag d c 200 data,; up a',
   ],
+  [
+    'three-disks-client',
+    'load seed=977 writers=2 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=32 sectors=12; luck 8818; lag d b 200 data,; lag d a 200 data,; kill b, 900 ms; up b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
@@ -1071,7 +1075,7 @@ test.each([
   [
     'c',
     'three-disks-client-linstor',
-    'cut d b, until d: sending new; isolate d c; kill d; stop-service; start-service; heal b c; fail b; kill a; cut a b; heal a c; up a',
+    'luck 1; cut d b, until d: sending new; isolate d c; kill d; stop-service; start-service; heal b c; fail b; kill a; cut a b; heal a c; up a',
   ],
   ['e', 'five-disks-linstor', 'isolate a e,; fail a; detach b; heal e c; heal; attach b'],
 ])(

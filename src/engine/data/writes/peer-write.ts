@@ -233,6 +233,11 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     const { io } = this.peerDevice.connection;
     io.bitsSetUpTo = Math.max(io.bitsSetUpTo, this.dagtag);
   }
+  /** Until it is UpToDate, a node that has copied the write may get older blocks from a source that the write reaches later. */
+  private isResyncedTo(nodeId: number): boolean {
+    if ((this.bitsSetFor & (1 << nodeId)) === 0) return false;
+    return this.peerDevice.device.peerDeviceOf(nodeId)?.now.pdsk === DiskState.UpToDate;
+  }
   get reliesOnBits(): boolean {
     return !this.holdsExtents || this.bitsSetFor !== 0;
   }
@@ -265,7 +270,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       taken |= 1 << slot;
       if (nodeId === connection.peerNodeId) continue;
       if ((mask & (1 << nodeId)) === 0) {
-        if ((this.bitsSetFor & (1 << nodeId)) !== 0) continue;
+        if (this.isResyncedTo(nodeId)) continue;
         if (awaitedAck && this.holdsExtents)
           bitmap.setProvisional(slot, bitmap.touchedBits(sector, sectors), awaitedAck);
         else bitmap.setRange(slot, sector, sectors);
