@@ -8,7 +8,7 @@ test("an earlier write's peer ack does not clear the bit of a later one", () => 
     `hosts 4; diskless d; quorum majority; load scatter=1
     primary d; write d 0; write d 1, 10 ms
     lag d b 1000 data,; write d 1, 5 ms; write d 1030, 200 ms
-    cut d b, 30 ms; flush d, 10 ms; expect d unanswered 0
+    cut d b, 160 ms; flush d, 10 ms; expect d unanswered 0
     power-off d; wait; wait; wait`,
   );
   expect(playHistory({ ...history, settings: { ...history.settings, dataSectors: 24_576 } })).toBeUndefined();
