@@ -113,11 +113,13 @@ export class BackingDevice implements MetaDataTarget {
   }
   /**
    * If there is a Primary, the stored superblock has PRIMARY_IND. Without that flag apply-al ignores the log after a crash (metadata.md
-   * 6.4). It also ignores what lies beyond the stored size, so writes wait for a larger size in the same way.
+   * 6.4). It also ignores what lies beyond the stored size, so writes wait for a larger size in the same way. And a disk that has
+   * become Inconsistent must not come back from a power cut as Outdated, with a new write but without those before it.
    */
   isReadyForWrites(): boolean {
     const size = this.sizeToPersist ?? this.superblock.effectiveSize;
     if (size > this.superblockWriter.durable.effectiveSize) return false;
+    if (this.superblockWriter.mayHaveFlag(~this.superblock.flags & DeviceFlag.CONSISTENT)) return false;
     const inMemory = this.superblock.flags & DeviceFlag.PRIMARY_IND;
     return inMemory === 0 || this.superblockWriter.hasPrimaryFlag;
   }

@@ -52,9 +52,9 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   get hasPrimaryFlag(): boolean {
     return (this.durable.flags & (this.flagsInFlight ?? ~0) & DeviceFlag.PRIMARY_IND) !== 0;
   }
-  /** WAS_UP_TO_DATE is on stable storage, or on its way there. */
-  get mayHaveUpToDateFlag(): boolean {
-    return ((this.durable.flags | (this.flagsInFlight ?? 0)) & DeviceFlag.WAS_UP_TO_DATE) !== 0;
+  /** The flag is on stable storage, or on its way there. */
+  mayHaveFlag(flag: number): boolean {
+    return ((this.durable.flags | (this.flagsInFlight ?? 0)) & flag) !== 0;
   }
   protected get hasWork(): boolean {
     return this.waiters.length > 0;

@@ -155,6 +155,10 @@ export const isOrBecomesSyncTarget = (repl: ReplicationState): boolean =>
 export const isOrBecomesAnyTarget = (repl: ReplicationState): boolean =>
   isOrBecomesSyncTarget(repl) || repl === ReplicationState.WFSyncUUID;
 
+/** The peer may be SyncSource already, while our before-resync-target handler still runs. */
+export const hasBitmapOfSource = ({ now, session }: PeerDevice): boolean =>
+  now.repl === ReplicationState.WFBitMapT && session.peerBitmap.isReceived;
+
 export const isOrBecomesSyncSource = (repl: number): boolean =>
   isSyncSource(repl) || repl === ReplicationState.WFBitMapS || repl === ReplicationState.Ahead;
 /** The peer is sent P_OUT_OF_SYNC in place of our writes, unless it has reported Inconsistent (`shouldReplicate`). */

@@ -21,7 +21,7 @@ const goodDisks = ({ devices, usesQuorum }: Resource): Device[] =>
   devices.filter(({ now }) => usesQuorum && now.disk > DiskState.Outdated);
 
 const hasStoredUpToDate = ({ backing }: Device): boolean =>
-  backing?.superblockWriter.mayHaveUpToDateFlag === true;
+  backing?.superblockWriter.mayHaveFlag(WAS_UP_TO_DATE) === true;
 
 /** The disk is Outdated or Inconsistent, but would be UpToDate after a power cut. */
 export const hasUnstoredOutdated = (device: Device): boolean =>

@@ -3,7 +3,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { HISTORY_UUIDS } from '../../wire/uuids110';
 import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
-import { atMostOutdated, isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
+import { atMostOutdated, hasBitmapOfSource, isOrBecomesAnyTarget, isSyncTarget } from '../facts/derived';
 import { establishedPeers, isDiskful } from '../facts/peer-devices';
 import { crossedOurNewUuid } from '../facts/unused-uuid';
 import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
@@ -40,7 +40,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
   logLine(peerDevice, 'info', `received new current UUID: ${hex16(uuid)} weak_nodes=${hex16(weak)}`);
   if (peerDevice.uuids) peerDevice.uuids.currentUuid = uuid;
   const sources = device.peerDevices.filter(isSource);
-  if (sources.length > 0) {
+  if (sources.length > 0 || hasBitmapOfSource(peerDevice)) {
     for (const { uuids, peerNodeId } of sources)
       if (uuids && !hasNode(weak, peerNodeId)) assumeNewCurrent(uuids, uuid, weak);
     return;

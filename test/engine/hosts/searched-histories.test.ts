@@ -992,6 +992,10 @@ test.each([
     'three-disks-client',
     'load seed=977 writers=2 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=32 sectors=12; luck 8818; lag d b 200 data,; lag d a 200 data,; kill b, 900 ms; up b',
   ],
+  [
+    'tiebreaker-io-error',
+    'load; slow-helpers b 290; hold a c, 250 ms; isolate b; heal a b,; heal b c,; wait, until disk-operation 25; heal a c,; unplug a b, 2.5 ms; crash b; kill a; up a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

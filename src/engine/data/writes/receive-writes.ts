@@ -2,13 +2,25 @@
 import { DiskState, Role } from '../../../control/contract/states';
 import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
-import { actsAsEstablished, isOrBecomesSyncSource, isSyncTarget } from '../../facts/derived';
+import {
+  actsAsEstablished,
+  hasBitmapOfSource,
+  isOrBecomesSyncSource,
+  isSyncTarget,
+} from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
 import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { outOfSyncBits } from '../../model/meta-data';
 import { type Connection, type PeerDevice } from '../../model/objects';
-import { type HandlerResult, peerFault, type PeerFault, reconnectBecause } from '../../model/packet-handler';
+import {
+  type HandlerResult,
+  handleWhen,
+  pauseReading,
+  peerFault,
+  type PeerFault,
+  reconnectBecause,
+} from '../../model/packet-handler';
 import { type SectorRange } from '../../model/sector-range';
 import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
 import { reconcile } from '../../reconcile/reconcile';
@@ -38,6 +50,13 @@ function addEpoch({ io }: Connection): ReceiveEpoch {
 const openEpoch = (connection: Connection): ReceiveEpoch =>
   connection.io.epochs.at(-1) ?? addEpoch(connection);
 
+/** The disk lacks earlier writes. With this one it would hold a state that never existed, and so would the handler's snapshot. */
+const mustStayConsistent = (source: PeerDevice): boolean =>
+  hasBitmapOfSource(source) && source.device.now.disk > DiskState.Inconsistent;
+
+const handleAsSyncTarget = (source: PeerDevice): HandlerResult =>
+  handleWhen(source.connection, () => !mustStayConsistent(source), pauseReading(source.connection));
+
 /** P_DATA, P_TRIM, P_ZEROES; `data` may be a view of received bytes. */
 export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerResult {
   const { device, connection, io } = peerDevice;
@@ -59,6 +78,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   // sent us newer blocks since.
   if (connection.now.peerRole === Role.Secondary)
     return reconnectBecause(connection, 'A write of a former Primary came too late');
+  if (mustStayConsistent(peerDevice)) return handleAsSyncTarget(peerDevice);
   notePosition(connection, connection.lastDagtag + sectors);
   const epoch = openEpoch(connection);
   epoch.size++;
