@@ -8,7 +8,7 @@ const block = (fill: number): Uint8Array => new Uint8Array(4096).fill(fill);
 
 /** Bravo has missed a write. It is in its handler, and the next write is on its way. */
 function writeDuringHandler(exitCode: number) {
-  const { world, a, b } = twoInSync(1, { protocol: 'A' });
+  const { world, a, b } = twoInSync(1);
   const file = a.open(true);
   expect(a.write(file, 0, block(1))).toBe(0);
   world.run(1000);
@@ -19,7 +19,7 @@ function writeDuringHandler(exitCode: number) {
     command === 'before-resync-target' ? { exitCode, takes: 2000 } : undefined;
   a.connect(b);
   expect(world.runUntil(() => a.replication(b) === ReplicationState.SyncSource, 30_000, 1)).toBe(true);
-  expect(a.write(file, 0, block(3))).toBe(0);
+  a.machine.input(() => file.write(0, block(3), false, { onIoDone: (error) => expect(error).toBe(0) }));
   return { world, a, b, isUnchanged: () => Buffer.compare(before, b.contents()) === 0 };
 }
 
