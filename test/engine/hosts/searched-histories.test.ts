@@ -996,6 +996,10 @@ test.each([
     'tiebreaker-io-error',
     'load; slow-helpers b 290; hold a c, 250 ms; isolate b; heal a b,; heal b c,; wait, until disk-operation 25; heal a c,; unplug a b, 2.5 ms; crash b; kill a; up a',
   ],
+  [
+    'three-disks-client',
+    'luck 55; load; slow-helpers b 1500,; slow-helpers a 300,; power-off b, 900 ms; up b, until b: before-resync-target; wait, 1 ms; unplug a d, 10 ms; write, 200 ms; reset b c; pull a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -102,8 +102,8 @@ function finishAsTarget(run: TargetRun, again: () => void): void {
         // A resync from a peer with an older UUID than the source's would give us older data.
         (passed.includes(other) ||
           lacking.includes(other) ||
-          // Bits for an Outdated peer mean that it lacks these blocks, not we.
-          other.next.pdsk === DiskState.Outdated ||
+          // Bits for an Outdated peer mean that it lacks these blocks, not we. An Inconsistent one may never get them.
+          other.next.pdsk <= DiskState.Outdated ||
           (!differsInNewStorage(other) && !elsewhere.includes(other) && !mayHaveOwnWrites(other)))
       )
         other.next.repl = ReplicationState.Established;
