@@ -15,7 +15,7 @@ import { wantPeersBits } from '../out-of-sync/peer-data';
 import { afterDeferred, setState } from '../state/transaction';
 import { noteHandshakeUuid } from '../uuid/resync-uuids';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
-import { takeBackOnDisk } from '../uuid/unused-uuids';
+import { takeBackForPeer } from '../uuid/unused-uuids';
 import { afterUnheardEnd, avoidFullSync } from './avoid-full-sync';
 import { prepareBitmap } from './bitmap-effects';
 import { sharesPrimary, sideByQuorum } from './by-quorum';
@@ -58,7 +58,7 @@ export function syncHandshake(
   const text = `uuid_compare()=${strategyName(compared.strategy)} by rule=${compared.rule}`;
   logLine(peerDevice, 'info', text);
   if (!attach && divergesByUnusedUuid(view, compared)) {
-    takeBackOnDisk(peerDevice.device);
+    takeBackForPeer(peerDevice.device);
     return 'retry';
   }
   if (divergesByMissedUuids(view, compared)) return 'retry';
@@ -181,7 +181,7 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
 export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskState, peerRole: Role): void {
   if (peerDisk < DiskState.Negotiating) return;
   const view = makeView(peerDevice, peerDisk, peerRole, false);
-  if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackOnDisk(peerDevice.device);
+  if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackForPeer(peerDevice.device);
 }
 
 /** The source stores the target's present UUID as its bitmap UUID, in case the connection breaks again. */

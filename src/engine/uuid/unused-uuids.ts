@@ -91,6 +91,12 @@ export function takeBackUnstored(device: Device): void {
   if (hasUnstoredUuid(device) && device.resource.now.role !== Role.Primary) takeBackOnDisk(device);
 }
 
+/** A Primary that is about to use its UUID keeps it. It would create another at once, and on slow disks every handshake would meet one. */
+export function takeBackForPeer(device: Device): void {
+  const { newUuid, now, hasData } = device;
+  if (!(newUuid.isBeingCreated && now.haveQuorum && hasData)) takeBackOnDisk(device);
+}
+
 /** Marks the UUID as used: writes are about to complete under it, or a peer is about to learn it. False: it was used already. */
 export function forgetUnusedOnDisk(device: Device): boolean {
   if (predecessorOfUnused(device) === undefined) return false;
@@ -106,7 +112,7 @@ export function beginToUse(device: Device, stored: () => void): boolean {
 }
 
 /** Returns to the previous UUID, together with the stored vote and the connected peers that took the new one. The out-of-sync bits stay. */
-export function takeBackOnDisk(device: Device): void {
+function takeBackOnDisk(device: Device): void {
   const predecessor = predecessorOfUnused(device);
   if (predecessor === undefined) return;
   const { currentUuid, peers } = superblockOf(device);

@@ -1000,6 +1000,11 @@ test.each([
     'three-disks-client',
     'luck 55; load; slow-helpers b 1500,; slow-helpers a 300,; power-off b, 900 ms; up b, until b: before-resync-target; wait, 1 ms; unplug a d, 10 ms; write, 200 ms; reset b c; pull a',
   ],
+  ['three-disks-io-error', 'slow-votes a 980; slow-votes c 1100; crash b, 240 ms; crash a'],
+  [
+    'three-disks-io-error',
+    'luck 32424; load; lag a c 12,; slow-attach c 3600; slow-votes a 1400; slow-votes c 1000; unplug a b, 1.9 ms; invalidate-remote a c; heal a b,; crash c',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
