@@ -68,6 +68,10 @@ export class ResourceTwopc {
     return this.asksAboutLostPeer || this.hasLocal('primary-resume');
   }
 
+  get asksForResync(): boolean {
+    return [this.local, ...this.queue].some((transaction) => transaction?.change.bitmapClusterWide);
+  }
+
   private hasLocal(kind: ClusterChange['kind']): boolean {
     return [this.local, ...this.queue].some((transaction) => transaction?.change.kind === kind);
   }

@@ -27,8 +27,9 @@ export const isBack = ({ now, peerDevices }: Connection): boolean =>
   now.cstate === ConnectionState.Connected &&
   peerDevices.every((peer) => peer.now.repl !== ReplicationState.Off);
 
-const isCatchingUp = ({ peerDevices }: Connection): boolean =>
-  peerDevices.some(({ now }) => isStale(now.pdsk));
+/** A resync that we ask for begins only with the commit, which may take longer than a poll. */
+const isCatchingUp = ({ peerDevices, resource }: Connection): boolean =>
+  resource.twopc.asksForResync || peerDevices.some(({ now }) => isStale(now.pdsk));
 
 /** Returns a function, to be called at every poll, that tells whether a disk hangs here or on another node: no peer can connect then. */
 function watchForHang({ devices, host }: Resource): () => boolean {

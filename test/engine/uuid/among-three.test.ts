@@ -60,7 +60,7 @@ import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
 import { receiveNewCurrent } from '../../../src/engine/uuid/receive-new-current';
 import { receiveUuids } from '../../../src/engine/uuid/receive-uuids';
 import { finishResyncAsTarget } from '../../../src/engine/uuid/resync-uuids';
-import { takeBackOnDisk } from '../../../src/engine/uuid/unused-uuids';
+import { takeBackForPeer } from '../../../src/engine/uuid/unused-uuids';
 import { needsNewCurrentUuid } from '../../../src/engine/facts/node-data';
 import { UUID_FLAG, UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';
 import {
@@ -147,7 +147,7 @@ describe('a Primary with a disk', () => {
     newCurrentUuid(device, false);
     world.settle();
     setBitmapUuid(device, device.resource.nodeId, (superblock.currentUuid ^ SECOND) & ~1n);
-    takeBackOnDisk(device);
+    takeBackForPeer(device);
     expect([sameUuid(superblock.currentUuid, SECOND), needsNewCurrentUuid(device)]).toEqual([true, true]);
   });
 
