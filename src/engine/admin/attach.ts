@@ -39,6 +39,7 @@ import { noteAttached } from '../uuid/note-node-data';
 import { pushHistory, setCurrentUuid } from '../uuid/stored-uuids';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
 import { type Answer, OK, refuse, refuseWith } from './answer';
+import { noteUnseenDisk, whenVotersHaveSeenDisk } from './await-voters';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { isAttaching } from './stored-result';
 import { tellUnusedDisk } from './unused-disk';
@@ -273,6 +274,7 @@ const toNegotiating = (device: Device, { superblock }: BackingDevice): ClusterCh
   edit: () => {
     doubtAbsentPeers(device, superblock);
     loadQuorum(device, superblock);
+    noteUnseenDisk(device);
     device.next.disk = DiskState.Negotiating;
   },
 });
@@ -311,7 +313,7 @@ function whenNegotiated(device: Device, answer: Answer): void {
     afterDeferred(resource, () => {
       if (disk > DiskState.Negotiating) {
         device.options = { ...device.options, intentionalDiskless: false };
-        return answer(OK);
+        return whenVotersHaveSeenDisk(device, () => answer(OK));
       }
       const info = `attach negotiation ended in unexpected state ${diskStateName(disk)}`;
       answer(refuse(ErrorCode.DataNotCurrent, info));

@@ -69,8 +69,16 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
     else if (hasNode(lost & device.resource.leftTogether, id))
       peers.push({ ...unconfiguredPeer(device, flags, id, lost), allowRemoteRead: false });
   }
-  return peers;
+  if (!device.known.awaitsVoters) return peers;
+  return peers.map((peer) => (peer.connected && !peer.intentionalDiskless ? asAbsent(peer) : peer));
 }
+
+const asAbsent = (peer: QuorumPeer): QuorumPeer => ({
+  ...peer,
+  connected: false,
+  pdsk: DiskState.DUnknown,
+  slotOutdated: false,
+});
 
 /**
  * A diskless node may be connected to two peers that do not see each other. One of them may have older data and, not knowing that, report
@@ -78,8 +86,7 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
  */
 function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: PeerDeviceChange): QuorumPeer {
   const { uuids } = peerDevice;
-  if (seen.pdsk !== DiskState.UpToDate && hasOvertakenPrimary(peerDevice))
-    return { ...seen, connected: false, pdsk: DiskState.DUnknown };
+  if (seen.pdsk !== DiskState.UpToDate && hasOvertakenPrimary(peerDevice)) return asAbsent(seen);
   const isBehind = node.peers.some((other) => hasNewerUuidThan(other.peerDevice, uuids?.currentUuid));
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }

@@ -8,6 +8,8 @@ export class KnownUuids {
   unusedUuids: readonly bigint[] = [];
   /** This Primary has been without an UpToDate disk of its own at some time since its promotion. */
   hasUsedPeersData = false;
+  /** Connected voters have yet to compare the UUIDs of the disk that we have attached (admin/await-voters.ts). */
+  awaitsVoters = false;
   /** The current UUID of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
   /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */

@@ -12,7 +12,11 @@ import { changeState, refreshDerivedState, setState } from '../state/transaction
 import { changeClusterWide } from './coordinator';
 import { becomeUpToDate } from './remote-edit';
 
-export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resume'): void {
+export function askCluster(
+  resource: Resource,
+  kind: 'lost-peer' | 'primary-resume',
+  onEnd?: () => void,
+): void {
   const change: ClusterChange = {
     kind: kind === 'lost-peer' ? 'empty' : 'primary-resume',
     options: { tag: kind, forceRecalc: resource.usesQuorum },
@@ -27,6 +31,7 @@ export function askCluster(resource: Resource, kind: 'lost-peer' | 'primary-resu
     // Sanitize decides whether data are accessible: the disk that came back may have been lost again.
     const options = { tag: 'primary-resumed', hard: true, forceRecalc: true };
     if (kind === 'primary-resume') setState(resource, { awaitsOutdating: false }, options);
+    onEnd?.();
     refreshDerivedState(resource, kind);
     wakeStateWaiters(resource);
   });
