@@ -1,7 +1,7 @@
 /** A write goes to our disk and to the peers (engine.md 10.3). */
 import { DiskState, ReplicationState } from '../../../control/contract/states';
 import { DP } from '../../../wire/packets';
-import { getsBitsOnly, getsWrites, isConnected, isSyncSource } from '../../facts/derived';
+import { getsWrites, hasDisk, isConnected, isSyncSource } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';
 import { type PeerDevice, type Resource } from '../../model/objects';
 import { overlap } from '../../model/sector-range';
@@ -24,11 +24,6 @@ import { settle } from './complete-write';
 import { isWithheld } from './confirm-uuid';
 import { watchRequests } from './request-timer';
 
-const wantsOutOfSync = ({ now }: PeerDevice): boolean =>
-  getsBitsOnly(now.repl) ||
-  (now.repl >= ReplicationState.Established &&
-    (now.pdsk === DiskState.Outdated || (now.pdsk === DiskState.Inconsistent && !now.replication)));
-
 export function submit(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
@@ -40,7 +35,7 @@ export function submit(request: WriteRequest): void {
     const { connection } = peerDevice;
     if (!isConnected(connection)) continue;
     if (getsWrites(peerDevice, peerDevice.now, device.now)) sendToPeer(peerDevice, request);
-    else if (wantsOutOfSync(peerDevice)) tellOutOfSync(peerDevice, request);
+    else if (hasDisk(peerDevice.now)) tellOutOfSync(peerDevice, request);
     // The peer needs this dagtag even without the write: a resync of another volume may ask its source to wait for it.
     if (
       resource.devices.length > 1 &&
