@@ -18,7 +18,11 @@ export function wakeConflicts(device: Device): void {
 }
 
 const NOTED =
-  IntervalKind.ResyncRequest | IntervalKind.ResyncWrite | IntervalKind.Verify | IntervalKind.Watch;
+  IntervalKind.ResyncRequest |
+  IntervalKind.ResyncWrite |
+  IntervalKind.Verify |
+  IntervalKind.Watch |
+  IntervalKind.SettlingRead;
 /**
  * A write goes to disk where a resync request is in flight: the reply may be older than the write, and must not overwrite it. Not so if
  * `sender` is the source: its replies follow its writes in order, so they include this write, and later ones that were only set out of

@@ -25,6 +25,8 @@ export const IntervalKind = {
   AppWriteWaiting: 64,
   /** Copies are being compared (data/reads/copies.ts). No request waits for this kind. */
   Watch: 128,
+  /** A Primary's read that makes the copies equal (data/reads/settle-read.ts). Only another such read waits for it. */
+  SettlingRead: 512,
 } as const;
 export type IntervalKind = (typeof IntervalKind)[keyof typeof IntervalKind];
 

@@ -83,7 +83,7 @@ export function readPeerCopies(
     let left = peers.length;
     if (left === 0) device.resource.soon(then);
     for (const peer of peers) {
-      // Fixes the order of the copies before any reply: two reads that overlap have to prefer the same copy.
+      // The order of the copies does not depend on which peer replies first.
       copies.set(peer, undefined);
       readPeerCopy(peer, range, new Uint8Array(range.sectors * 512), (bytes) => {
         copies.set(peer, bytes);

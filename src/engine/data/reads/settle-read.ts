@@ -15,6 +15,7 @@ import { type ReadRequest } from '../../model/read-request';
 import { overlap, type SectorRange, without } from '../../model/sector-range';
 import { WriteRequest } from '../../model/write-request';
 import { whenAll } from '../../when-all';
+import { wakeConflicts } from '../conflicts';
 import { startWrite, writeFlow } from '../writes/admit-write';
 import { answer } from './ask-peer';
 import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
@@ -84,12 +85,16 @@ export function differing(
 export function readAndSettle(request: ReadRequest, again: () => void, plainly: () => void): void {
   const { device, sector, sectors, into } = request;
   const { intervals } = device.io;
+  // Two reads that overlap could prefer different copies, so they take turns.
+  if (intervals.find(sector, sectors, IntervalKind.SettlingRead) !== undefined)
+    return void device.io.conflicts.push({ retryAfterConflict: again });
   const overwritten: SectorRange[] = [];
-  const watch = { intervalKind: IntervalKind.Watch, serial: 0, sector, sectors, overwritten };
+  const watch = { intervalKind: IntervalKind.SettlingRead, serial: 0, sector, sectors, overwritten };
   intervals.forEach(sector, sectors, APP_WRITES, (write) => overwritten.push(write));
   intervals.insert(watch);
   const end = (then: () => void): void => {
     intervals.remove(watch);
+    wakeConflicts(device);
     then();
   };
   readAllCopies(request, (copies) => {
