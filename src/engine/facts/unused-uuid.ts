@@ -18,6 +18,13 @@ export function skippedUuids(device: Device): readonly bigint[] {
   return chain.slice(chain.findIndex((uuid) => sameUuid(uuid, device.exposedUuid)) + 1);
 }
 
+/** The UUIDs after the peer's, up to the exposed one: we have moved forward to a withdrawn UUID while this peer was connected. */
+export function uuidsMissedBy({ device, peerUuid }: PeerDevice): readonly bigint[] {
+  const uuids = [...device.known.exposedUuidPredecessors, device.exposedUuid];
+  const index = uuids.findLastIndex((uuid) => sameUuid(uuid, peerUuid));
+  return index < 0 ? [] : uuids.slice(index + 1);
+}
+
 export const precedesExposed = ({ known }: Device, uuid: bigint): boolean =>
   known.exposedUuidPredecessors.some((predecessor) => isSetTo(predecessor, uuid));
 

@@ -57,10 +57,7 @@ export function syncHandshake(
   const compared = compare(view);
   const text = `uuid_compare()=${strategyName(compared.strategy)} by rule=${compared.rule}`;
   logLine(peerDevice, 'info', text);
-  if (!attach && divergesByUnusedUuid(view, compared)) {
-    takeBackForPeer(peerDevice.device);
-    return 'retry';
-  }
+  if (!attach && settleUnusedUuid(view, compared)) return 'retry';
   if (divergesByMissedUuids(view, compared)) return 'retry';
   const decision = attach ? compared : withoutFullSync(view, compared);
   const strategy = applyPolicies(view, decision);
@@ -142,13 +139,15 @@ function compare(view: View): Decision {
 
 /**
  * One side has an unused current UUID (uuid/unused-uuids.ts) that the other does not know. Unless it is withdrawn, they would find a split
- * brain, or resync more than differs.
+ * brain, or resync more than differs. True: the handshake has to be repeated.
  */
-function divergesByUnusedUuid({ self, peer }: View, { strategy, rule }: Decision): boolean {
+function settleUnusedUuid({ self, peer, peerDevice }: View, { strategy, rule }: Decision): boolean {
   const isUnused = ({ flags }: ComparedNode): boolean => (flags & UUID_FLAG.UNUSED_CURRENT) !== 0n;
-  if (isSplitBrain(strategy) || strategy.kind === 'unrelated-data') return isUnused(self) || isUnused(peer);
-  if (rule === 'bitmap-self-other' || rule === 'history-self') return isUnused(self);
-  return (rule === 'bitmap-peer-other' || rule === 'history-peer') && isUnused(peer);
+  const haveDiverged = isSplitBrain(strategy) || strategy.kind === 'unrelated-data';
+  const isOurs = (haveDiverged || rule === 'bitmap-self-other' || rule === 'history-self') && isUnused(self);
+  const isPeers = (haveDiverged || rule === 'bitmap-peer-other' || rule === 'history-peer') && isUnused(peer);
+  if (isOurs || isPeers) takeBackForPeer(peerDevice.device, haveDiverged);
+  return isOurs || isPeers;
 }
 
 /**
@@ -181,7 +180,7 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
 export function afterAbortedHandshake(peerDevice: PeerDevice, peerDisk: DiskState, peerRole: Role): void {
   if (peerDisk < DiskState.Negotiating) return;
   const view = makeView(peerDevice, peerDisk, peerRole, false);
-  if (view !== undefined && divergesByUnusedUuid(view, compare(view))) takeBackForPeer(peerDevice.device);
+  if (view !== undefined) settleUnusedUuid(view, compare(view));
 }
 
 /** The source stores the target's present UUID as its bitmap UUID, in case the connection breaks again. */

@@ -13,6 +13,7 @@ import {
   servesData,
 } from '../facts/node-data';
 import { establishedPeers } from '../facts/peer-devices';
+import { uuidsMissedBy } from '../facts/unused-uuid';
 import { sameUuid } from '../model/lineage';
 import { markDirty, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -132,6 +133,8 @@ function newCurrentWithoutDisk(device: Device): boolean {
   if (resource.now.role !== Role.Primary || !device.peerDevices.some(servesData)) return false;
   if (!needsNewCurrentUuid(device)) return true;
   startNewEpoch(resource);
+  for (const peer of device.peerDevices.filter(servesData))
+    for (const uuid of uuidsMissedBy(peer)) tellOfCurrent(device, uuid, [peer]);
   const unused = takeUuidsToAnnounce(device);
   for (const uuid of unused) tellOfCurrent(device, uuid);
   exposeNewUuid(device, ports.random.u64(), unused);
@@ -146,9 +149,9 @@ function newCurrentWithoutDisk(device: Device): boolean {
 const keepsItsUuid = ({ peerNodeId, now }: PeerDevice, weak: NodeMask): boolean =>
   hasNode(weak, peerNodeId) && now.pdsk >= DiskState.Inconsistent;
 
-function tellOfCurrent(device: Device, uuid: bigint): void {
+function tellOfCurrent(device: Device, uuid: bigint, peers = establishedPeers(device)): void {
   const weak = weakNodes(committedDevice(device), 'new');
-  for (const peerDevice of establishedPeers(device)) {
+  for (const peerDevice of peers) {
     if (peerDevice.uuids && !keepsItsUuid(peerDevice, weak)) assumeNewCurrent(peerDevice.uuids, uuid, weak);
     sendCurrentUuid(peerDevice, uuid, weak);
   }

@@ -9,7 +9,7 @@ import { hasDisk, isConnected, weakNodes } from '../facts/derived';
 import { follows } from '../facts/node-data';
 import { establishedPeers } from '../facts/peer-devices';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
-import { relationTo, sameUuid, withoutPrimaryBit } from '../model/lineage';
+import { relationTo, reportsUuid, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hasUnstoredUuid, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
@@ -40,7 +40,7 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   const text = `No write has completed under ${hex16(device.exposedUuid)}, going on from ${hex16(uuid)}`;
   logLine(device, 'info', text);
   setExposedUuid(device, uuid);
-  device.known.exposedUuidPredecessors = [];
+  device.known.exposedUuidPredecessors = chainOf(device).slice(0, -1 - skippedUuids(device).length);
   // A peer that still remembers the unused UUID as ours would never become UpToDate again.
   for (const peer of establishedPeers(device))
     if (peer.reportedDisk !== DiskState.UpToDate)
@@ -92,9 +92,15 @@ export function takeBackUnstored(device: Device): void {
 }
 
 /** A Primary that is about to use its UUID keeps it. It would create another at once, and on slow disks every handshake would meet one. */
-export function takeBackForPeer(device: Device): void {
+export function takeBackForPeer(device: Device, haveDiverged: boolean): void {
   const { newUuid, now, hasData } = device;
-  if (!(newUuid.isBeingCreated && now.haveQuorum && hasData)) takeBackOnDisk(device);
+  if (newUuid.isBeingCreated && now.haveQuorum && hasData) return;
+  // A disk that goes back with us and one that misses this would each take the other for newer. A shorter resync is not worth that.
+  const isShared = device.peerDevices.some(
+    (peer) => follows(peer) && reportsUuid(peer, currentUuidOf(device)),
+  );
+  if (haveDiverged || !isShared) takeBackOnDisk(device);
+  else forgetUnusedOnDisk(device);
 }
 
 /** Marks the UUID as used: writes are about to complete under it, or a peer is about to learn it. False: it was used already. */

@@ -1005,6 +1005,30 @@ test.each([
     'three-disks-io-error',
     'luck 32424; load; lag a c 12,; slow-attach c 3600; slow-votes a 1400; slow-votes c 1000; unplug a b, 1.9 ms; invalidate-remote a c; heal a b,; crash c',
   ],
+  [
+    'two-disks-client',
+    'luck 455; load; slow-disk c 150,; slow-votes a 300,; slow-votes b 5,; crash b, 240 ms; power-off a',
+  ],
+  [
+    'three-disks',
+    'lag b c 140 data,; slow-votes a 390; kill b; pause-sync a c; unplug c a; up b, until change 3; unplug b a, until change 2; pull b; mend b; heal a c; resume-sync a c',
+  ],
+  [
+    'two-disks-client-io-error',
+    'lag a c 31 data,; crash c; hang b, until completion 3; crash b, until completion 2; crash a, 43 ms; hang a; mend b',
+  ],
+  [
+    'tiebreaker',
+    'lag a b 100 data,; crash c; power-off b, until completion 1; kill c; pull a, 1 ms; crash a; up c; pull b; up b; mend b',
+  ],
+  [
+    'five-disks-io-error',
+    'load seed=33 writers=8 burst=6 later=2 think=1 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=32 sectors=12 scatter=0.3 scattered=1; slow-disk a 1.1,; slow-disk b 6.9,; slow-disk c 7.4,; slow-disk d 0.61,; slow-disk e 4.3,; lag b d 150 data,; throttle 400, 1 ms; verify a b, 500 ms; verify a c, 500 ms; verify d a, 500 ms; verify a e, 500 ms; verify c b, 500 ms; verify d b, 500 ms; verify e b, 500 ms; verify c d, 500 ms; verify c e, 500 ms; verify e d, 500 ms; wait, 0.25 ms; pull d, until disk-operation 3; wait, 13 ms; kill b, until disk-operation 24; wait, 0.47 ms; mend d,; slow-disk d 7,; wait, until disk-operation 4; throttle 1, 1 ms; pause-sync a e, until change 1; up b, until change 1; wait, 0.21 ms; resume-sync a e, until disk-operation 1; wait, 0.17 ms; pull c, until change 1; wait, 24 ms; mend c,; slow-disk c 1.6,; wait,; pause-sync e d, until disk-operation 4; wait, 30 ms; refuse-writes c,; write,; resume-sync e d,; mend c,; slow-disk c 4.9,; wait,',
+  ],
+  [
+    'four-disks-client-io-error',
+    'luck 41578; load seed=673 writers=8 burst=2 later=2 think=0 eager=0.2 flushes=0.4 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=32 sectors=0 scatter=0 scattered=1; slow-disk a 24,; lag a b 46 data,; lag a c 34 data,; lag a d 10 control,; slow-disk b 54,; lag b c 21 data,; lossy b c 0.03,; lag b d 31,; slow-disk c 41,; lag c a 46 data,; lag c b 16,; lag c d 10 data,; slow-disk d 14,; lag d a 52 control,; lag d c 49 data,; lag e a 8.8,; lag e d 52 control,; crash e,; crash a',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
