@@ -125,7 +125,7 @@ export function weakNodes(node: DeviceChange, side: Side): NodeMask {
   let strong = node[side].disk === DiskState.UpToDate ? nodeBit(resource.nodeId) : NO_NODES;
   for (const peer of node.peers) {
     const { pdsk, repl } = peer[side];
-    if (getsBitsOnly(repl)) continue;
+    if (getsBitsOnly(peer[side])) continue;
     // A Consistent peer takes no new UUID until it is known to be UpToDate. An absent peer keeps the state Inconsistent, but gets no writes.
     const getsWrites =
       pdsk === DiskState.UpToDate || (pdsk === DiskState.Inconsistent && repl !== ReplicationState.Off);
@@ -162,7 +162,8 @@ export const hasBitmapOfSource = ({ now, session }: PeerDevice): boolean =>
 export const isOrBecomesSyncSource = (repl: number): boolean =>
   isSyncSource(repl) || repl === ReplicationState.WFBitMapS || repl === ReplicationState.Ahead;
 /** The peer is sent P_OUT_OF_SYNC in place of our writes, unless it has reported Inconsistent (`shouldReplicate`). */
-export const getsBitsOnly = (repl: ReplicationState): boolean =>
+export const getsBitsOnly = ({ repl, pdsk }: PeerDeviceState): boolean =>
+  (repl === ReplicationState.PausedSyncS && pdsk > DiskState.Inconsistent) ||
   repl === ReplicationState.Ahead ||
   repl === ReplicationState.WFBitMapS ||
   repl === ReplicationState.StartingSyncS;
@@ -202,8 +203,9 @@ export function shouldReplicate(state: Readonly<PeerDeviceState>): boolean {
 export const isConnected = (connection: Connection): boolean =>
   connection.now.cstate === ConnectionState.Connected && connection.link.up;
 
-/** Replies to P_FLUSH_REQUESTS are outstanding, so the resync cannot end yet. */
-export const awaitsFlush = (resource: Resource): boolean => resource.io.flushExpected.size > 0;
+/** Replies to P_FLUSH_REQUESTS are outstanding, or a deferred action may still send it, so the resync cannot end yet. */
+export const awaitsFlush = ({ io, transaction }: Resource): boolean =>
+  io.flushExpected.size > 0 || transaction.deferred.length > 0;
 
 export const isOpenReadOnly = ({ openCount, writable }: Device): boolean => openCount > 0 && !writable;
 

@@ -99,8 +99,8 @@ export function isOnlyCurrentDisk(device: Device): boolean {
 }
 
 /** The peer adopts a new current UUID that we send it. */
-export const follows = ({ now: { pdsk, repl } }: PeerDevice): boolean =>
-  !getsBitsOnly(repl) && (pdsk > DiskState.DUnknown || pdsk === DiskState.Negotiating);
+export const follows = ({ now }: PeerDevice): boolean =>
+  !getsBitsOnly(now) && (now.pdsk > DiskState.DUnknown || now.pdsk === DiskState.Negotiating);
 
 /** A peer reports the current UUID itself as the bitmap UUID of a node that was sent it, and has not been compared since. */
 const provesOlder = (reported: bigint, current: bigint): boolean =>

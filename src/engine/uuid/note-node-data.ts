@@ -137,7 +137,7 @@ function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: Peer
 const mayEndResyncUnasked = (change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean =>
   isPromotion(change) &&
   peerDevice.device.peerDevices.length > 1 &&
-  getsBitsOnly(now.repl) &&
+  getsBitsOnly(now) &&
   !shouldReplicate(now);
 
 /** A peer that was connected when the disk was last in use may have finished a resync that the meta-data do not record. */

@@ -1029,6 +1029,14 @@ test.each([
     'four-disks-client-io-error',
     'luck 41578; load seed=673 writers=8 burst=2 later=2 think=0 eager=0.2 flushes=0.4 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=32 sectors=0 scatter=0 scattered=1; slow-disk a 24,; lag a b 46 data,; lag a c 34 data,; lag a d 10 control,; slow-disk b 54,; lag b c 21 data,; lossy b c 0.03,; lag b d 31,; slow-disk c 41,; lag c a 46 data,; lag c b 16,; lag c d 10 data,; slow-disk d 14,; lag d a 52 control,; lag d c 49 data,; lag e a 8.8,; lag e d 52 control,; crash e,; crash a',
   ],
+  [
+    'three-disks',
+    'luck 790; slow-votes b 174,; slow-disk b 47,; pause-sync b a; invalidate b, until change 10; wait, 155 ms; resume-sync b a',
+  ],
+  [
+    'three-disks',
+    'luck 608; slow-votes b 305,; pause-sync c b; pause-sync b a; pull b; mend b, until change 10; wait, 213 ms; resume-sync a b,; resume-sync b a,; resume-sync b c,; resume-sync c b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -317,6 +317,6 @@ export function serveRead(peerDevice: PeerDevice, block: RequestedBlock): void {
   const { now, connection } = peerDevice;
   if (isOfSync(block.purpose) && now.repl === ReplicationState.Ahead)
     sendAck(peerDevice, connection.capabilities.speaks84 ? 'P_RS_CANCEL' : 'P_RS_CANCEL_AHEAD', block);
-  else if (block.purpose === 'resync' && getsBitsOnly(now.repl)) sendAck(peerDevice, 'P_RS_CANCEL', block);
+  else if (block.purpose === 'resync' && getsBitsOnly(now)) sendAck(peerDevice, 'P_RS_CANCEL', block);
   else new ServedRead(peerDevice, block).start();
 }

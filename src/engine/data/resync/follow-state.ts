@@ -5,15 +5,21 @@ import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { targetRunOf } from '../../model/resync-run';
+import { afterDeferred } from '../../state/transaction';
 import { verifyOf } from '../verify/verify-run';
 import { giveUpTurn } from './resync-answers';
+import { storeInconsistentFirst } from './resync-start';
 import { continueAsTarget } from './resync-target';
 
 export function resyncContinues(peerDevice: PeerDevice): void {
   const run = peerDevice.io.resync;
   logLine(peerDevice, 'info', 'Syncer continues.');
   run?.resume(outOfSyncBits(peerDevice));
-  if (run?.side === 'target') continueAsTarget(run);
+  if (run?.side !== 'target') return;
+  // A resync that began paused may not have stored Inconsistent yet.
+  const release = run.holdForMetaData();
+  afterDeferred(peerDevice.resource, () => storeInconsistentFirst(run, release));
+  continueAsTarget(run);
 }
 
 export function resyncPaused(peerDevice: PeerDevice): void {

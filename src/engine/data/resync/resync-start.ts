@@ -131,11 +131,8 @@ export function beginResync(peerDevice: PeerDevice): void {
 }
 
 /** Stores Inconsistent before the first request: a power cut must not leave half-resynced data that the superblock calls Consistent. */
-function storeInconsistentFirst(run: TargetRun): void {
-  const { backing } = run.peerDevice.device;
-  if (backing === undefined) return;
-  const release = run.holdForMetaData();
-  backing.syncSuperblock((error) => {
+export function storeInconsistentFirst(run: TargetRun, release = run.holdForMetaData()): void {
+  run.peerDevice.device.backing?.syncSuperblock((error) => {
     release();
     // A disk whose meta-data cannot be written is detached, which ends this resync.
     if (error === 0) scheduleTick(run, 0);

@@ -271,5 +271,5 @@ function storeBitsBeforePass(run: TargetRun): boolean {
 /** *In commit.* The target's turn has come, or come again. */
 export function continueAsTarget(run: TargetRun): void {
   doubtSource(run);
-  if (!storeBitsBeforePass(run)) scheduleTick(run, 0);
+  storeBitsBeforePass(run);
 }
