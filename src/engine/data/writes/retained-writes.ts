@@ -15,19 +15,21 @@ export function reviewRetainedWrites(resource: Resource): void {
   if (areToFail || holdUpResync(resource)) restartAllWrites(resource);
 }
 
-/** Quorum or data return only when a resync ends, and the resync waits for every write in the transfer log: a deadlock. */
-const holdUpResync = ({ now, devices }: Resource): boolean =>
-  devices.some(({ hasData, peerDevices }) =>
-    peerDevices.some((peer) =>
-      hasData ? now.suspQuorum && delaysQuorum(peer) : isSyncTarget(peer.now.repl),
-    ),
+/**
+ * A resync waits for every write in the transfer log, and quorum or data may return only when it ends: a deadlock. A resync to our disk
+ * may also overwrite the writes that only a lost peer had.
+ */
+const holdUpResync = ({ devices }: Resource): boolean =>
+  devices.some(({ peerDevices }) =>
+    peerDevices.some((peer) => isSyncTarget(peer.now.repl) || delaysQuorum(peer)),
   );
 
-/** A sync target counts as no copy, and connects to no disk with a UUID that it has missed (handshake/sync-handshake.ts). */
-const delaysQuorum = ({ resource, now: { repl, pdsk } }: PeerDevice): boolean =>
-  resource.requiresCopies
-    ? isSync(repl) || (actsAsEstablished(repl) && pdsk === DiskState.Inconsistent)
-    : isSyncTarget(repl);
+/** A sync target counts as no copy. */
+const delaysQuorum = ({ resource, device, now: { repl, pdsk } }: PeerDevice): boolean =>
+  device.hasData &&
+  resource.now.suspQuorum &&
+  resource.requiresCopies &&
+  (isSync(repl) || (actsAsEstablished(repl) && pdsk === DiskState.Inconsistent));
 
 /** A peer that was given up counts as UpToDate again: it has to get every write that has not completed. */
 export function restartAllWrites(resource: Resource): void {
