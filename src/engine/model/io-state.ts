@@ -301,6 +301,8 @@ export interface PeerWrite extends SectorRange {
 export interface PeerRead extends SectorRange {
   readonly peerDevice: PeerDevice;
   readonly awaitedDagtag: number;
+  /** Instead of a dagtag: the sequence number of our P_FLUSH_REQUESTS that the Primary has to answer. */
+  readonly awaitedFlush: number;
   begin(): void;
   release(): void;
   acknowledged(): void;

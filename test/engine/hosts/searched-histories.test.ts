@@ -1037,6 +1037,18 @@ test.each([
     'three-disks',
     'luck 608; slow-votes b 305,; pause-sync c b; pause-sync b a; pull b; mend b, until change 10; wait, 213 ms; resume-sync a b,; resume-sync b a,; resume-sync b c,; resume-sync c b',
   ],
+  [
+    'three-disks-linstor',
+    'manager b; load seed=970 writers=4 think=1 eager=1 reads=0.1; slow-votes a 440; slow-votes b 470; slow-votes c 1300; pull a; up b, until disk-operation 9; write,; up a, until disk-operation 2; mend a,; write,; pull b, until change 11; mend b,; wait, 1.7 ms; kill a, until disk-operation 16; up a,; write,; down c, until disk-operation 5; pull c, until change 1; mend c,; wait, until disk-operation 15; up c',
+  ],
+  [
+    'two-disks-client',
+    'luck 121; slow-votes c 286,; lag c a 104 data,; pause-sync a b; pull b; mend b, until change 10; reload b, until change 3; resume-sync a b, until change 3; resume-sync c b',
+  ],
+  [
+    'three-disks',
+    'luck 169; pause-sync c b; pause-sync a b; pull b; mend b; lag a c 358 data,; wait, 9 ms; unplug a b,; crash b, 1 ms; resume-sync c b; resume-sync a b',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -21,6 +21,7 @@ import { type DiskWaiter } from '../../ports';
 import { requestPing } from '../../send/keep-alive';
 import { sendDataPacket } from '../../send/packet-sender';
 import { type BlockRequest, fieldsOf, sameBytes, sendAck } from '../block-packets';
+import { beginAfterWritesInFlight } from '../writes/flush-requests';
 import { wakeConflicts } from '../conflicts';
 import { isStillConnected } from '../peers';
 import { holeHint, knowsHoles } from '../resync/source-holes';
@@ -54,7 +55,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   serial = 0;
   readonly sector = this.block.sector;
   readonly sectors = this.block.sectors;
-  readonly awaitedDagtag = this.block.dagtag;
+  readonly awaitedDagtag = this.block.dagtag || Infinity;
+  readonly awaitedFlush = this.block.dagtag === 0 ? this.peerDevice.resource.io.flushSequence + 1 : Infinity;
   private readonly isForHole = this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
   private data: Uint8Array = NO_DATA;
   private backing: BackingDevice | undefined;
@@ -71,9 +73,10 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
 
   start(): void {
     this.peerDevice.io.countUnacked(1);
-    const primary = this.primaryAhead;
-    if (primary !== undefined && getsWrites(this.peerDevice.device.now.disk))
-      primary.io.dagtagWaiters.push(this);
+    const { peerDevice, block, primaryAhead } = this;
+    if (!getsWrites(peerDevice.device.now.disk)) this.begin();
+    else if (primaryAhead !== undefined) primaryAhead.io.dagtagWaiters.push(this);
+    else if (block.purpose === 'resync' && block.dagtag === 0) beginAfterWritesInFlight(this);
     else this.begin();
   }
   /** A connected Primary of which the requester has seen later writes than we have. */

@@ -165,6 +165,8 @@ export function answer(request: WriteRequest, error: ErrnoCode): void {
 /** All peers are done with the write: updates the bitmap, releases its activity log extents and queues the peer ack. */
 function finishWrite(request: WriteRequest): void {
   const { device } = request;
+  // A lost sync target may get the older block. The cleanup of its connection may still be waiting for the new current UUID.
+  if (request.partialMask !== 0) request.doubt(request.partialMask & ~connectedNodes(device.resource));
   if (request.stage === 'postponed') {
     // The retry may fail, but this attempt has already changed our disk.
     if (request.localOk) applyBits(request);

@@ -8,7 +8,7 @@ import { NO_VOLUME } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { awaitsFlush, gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
 import { becomes } from '../../facts/transitions';
-import { type FlushRequest } from '../../model/io-state';
+import { type FlushRequest, type PeerRead } from '../../model/io-state';
 import { type Connection, type Resource } from '../../model/objects';
 import { type TargetRun, targetRunOf } from '../../model/resync-run';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../../model/state-change';
@@ -121,6 +121,7 @@ function settle(resource: Resource, primaryNode: number, mask: number): void {
 export function flushAcked(from: Connection, sequence: number, primaryNode: number): TargetRun[] {
   const { resource } = from;
   const { io } = resource;
+  if (from.peerNodeId === primaryNode) beginReads(from, sequence);
   const mask = io.flushExpected.get(primaryNode);
   if (sequence !== io.flushSequence || mask === undefined) return [];
   settle(resource, primaryNode, mask & ~bitOf(from.peerNodeId));
@@ -128,6 +129,36 @@ export function flushAcked(from: Connection, sequence: number, primaryNode: numb
   return resource.devices
     .flatMap(({ peerDevices }) => peerDevices.filter(({ now }) => now.repl === ReplicationState.SyncTarget))
     .flatMap((source) => targetRunOf(source) ?? []);
+}
+
+// --- the source of a resync
+
+/**
+ * A target that has lost the Primary names no position in its stream. But it may have acknowledged writes that are still on their way to
+ * us: our blocks would undo them, while the Primary counts them as written there.
+ */
+export function beginAfterWritesInFlight(read: PeerRead): void {
+  const { resource, connection } = read.peerDevice;
+  const primary = resource.connections.find(
+    (other) => other !== connection && takesPart(other) && other.now.peerRole === Role.Primary,
+  );
+  if (primary === undefined) return read.begin();
+  if (!hasReadsAwaitingFlush(primary)) askPrimaries(resource);
+  primary.io.dagtagWaiters.push(read);
+}
+
+const hasReadsAwaitingFlush = ({ io }: Connection): boolean =>
+  io.dagtagWaiters.some(({ awaitedFlush }) => awaitedFlush < Infinity);
+
+/** Reads that came after the answered request need another. A demoted Primary has sent all its writes before its new role. */
+function beginReads(primary: Connection, sequence: number): void {
+  const { io, now, resource } = primary;
+  const answered = now.peerRole === Role.Primary ? sequence : Number.MAX_VALUE;
+  for (const read of io.dagtagWaiters.splice(0)) {
+    if (read.awaitedFlush <= answered) read.begin();
+    else io.dagtagWaiters.push(read);
+  }
+  if (hasReadsAwaitingFlush(primary) && sequence === resource.io.flushSequence) askPrimaries(resource);
 }
 
 // --- the Primary
