@@ -36,7 +36,8 @@ export class StoredMetaData {
   areOutOfSync(nodeId: number, blocks: readonly number[]): boolean[] {
     const { superblock } = this;
     const { bitmapIndex = -1, flags = 0 } = superblock.peers[nodeId] ?? {};
-    if (bitmapIndex < 0 || (flags & PeerFlag.FULL_SYNC) !== 0) return blocks.map(() => true);
+    if (bitmapIndex < 0 || (flags & PeerFlag.FULL_SYNC) !== 0 || crashCostsFullSync(superblock))
+      return blocks.map(() => true);
     const { bitmapByte, alByte, alBytes } = layoutFor(this.end(), INDEX_INTERNAL, superblock);
     let hot: readonly number[] | undefined;
     return blocks.map((block) => {
@@ -59,4 +60,12 @@ export class StoredMetaData {
     this.medium.readStable(offset, bytes);
     return bytes;
   }
+}
+
+/** Under `al-updates no`, the attach after a crash sets all bits of a Primary, and of a Secondary beside a third node. */
+function crashCostsFullSync({ flags, peers, nodeId }: Superblock09): boolean {
+  const withoutLog = DeviceFlag.PRIMARY_IND | DeviceFlag.AL_DISABLED;
+  if ((flags & withoutLog) !== withoutLog) return false;
+  const others = peers.filter((slot, node) => node !== nodeId && slot.flags !== 0);
+  return (flags & DeviceFlag.CRASHED_PRIMARY) !== 0 || others.length > 1;
 }

@@ -1049,6 +1049,7 @@ test.each([
     'three-disks',
     'luck 169; pause-sync c b; pause-sync a b; pull b; mend b; lag a c 358 data,; wait, 9 ms; unplug a b,; crash b, 1 ms; resume-sync c b; resume-sync a b',
   ],
+  ['three-disks', 'al-updates no; isolate c'],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });
