@@ -147,7 +147,7 @@ describe('a Primary with a disk', () => {
     newCurrentUuid(device, false);
     world.settle();
     setBitmapUuid(device, device.resource.nodeId, (superblock.currentUuid ^ SECOND) & ~1n);
-    takeBackForPeer(device);
+    takeBackForPeer(device, true);
     expect([sameUuid(superblock.currentUuid, SECOND), needsNewCurrentUuid(device)]).toEqual([true, true]);
   });
 
