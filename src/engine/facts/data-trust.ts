@@ -6,7 +6,7 @@ import { isAnnounced, lineageOf, relationTo, reportsUuid, sameUuid } from '../mo
 import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
-import { NO_NODES, nodesIn, nodesOf } from '../node-mask';
+import { hasNode, NO_NODES, nodesIn, nodesOf } from '../node-mask';
 import { missesFarWrites } from './far-primaries';
 
 /** The disk is detached, or will be as soon as its last request has finished. */
@@ -60,18 +60,42 @@ export const primaryUsesOtherData = ({ device, peers }: DeviceChange, side: Side
 const isOther = (device: Device, uuid: bigint): boolean =>
   uuid !== 0n && !sameUuid(uuid, currentUuidOf(device));
 
+export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
+  backing !== undefined &&
+  vote.uuid !== 0n &&
+  relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
+
+/** No disk knows the UUID of the vote: there is no vote, the disks were restored or recreated, or nothing was written under that UUID. */
+export function isVoteVoid(device: Device, seen = device.vote.seenSince): boolean {
+  const { options, now, vote, peerDevices, resource } = device;
+  const isSeen =
+    options.intentionalDiskless ||
+    (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device) && deletedDisks(resource).length === 0);
+  const lacksIt = ({ peerNodeId, now: { repl, pdsk } }: PeerDevice): boolean =>
+    hasNode(vote.unknownTo, peerNodeId) &&
+    ((repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent) || hasNode(seen, peerNodeId));
+  return isSeen && peerDevices.filter(wantsBitmap).every(lacksIt);
+}
+
 /** This node has voted for a UUID, or followed one while diskless, that its disk does not know. A disk that may have it is missing. */
 export const hasSeenNewerData = (node: DeviceChange, side: Side): boolean =>
   mayBeOnMissingDisk(node, side, node.device.known.followedUuid) ||
   (node.device.resource.usesQuorum && mayBeOnMissingDisk(node, side, node.device.vote.uuid));
 
-const mayBeOnMissingDisk = ({ device, peers }: DeviceChange, side: Side, uuid: bigint): boolean =>
-  isUnknownTo(device, uuid) &&
-  (deletedDisks(device.resource).length > 0 ||
-    peers.some(
-      ({ peerDevice, [side]: { repl, pdsk } }) =>
-        wantsBitmap(peerDevice) && (repl === ReplicationState.Off || pdsk < DiskState.Inconsistent),
-    ));
+function mayBeOnMissingDisk({ device, peers }: DeviceChange, side: Side, uuid: bigint): boolean {
+  if (!isUnknownTo(device, uuid)) return false;
+  // A disk that returns in this change still counts on the old side, since the change is what ends the doubt.
+  const wasSeenWithout = (peer: PeerDeviceChange): boolean =>
+    isMissing(peer, 'new') && sameUuid(uuid, device.vote.uuid) && isVoteVoid(device);
+  return (
+    deletedDisks(device.resource).length > 0 ||
+    peers.some((peer) => isMissing(peer, side) && !wasSeenWithout(peer))
+  );
+}
+
+const isMissing = (peer: PeerDeviceChange, side: Side): boolean =>
+  wantsBitmap(peer.peerDevice) &&
+  (peer[side].repl === ReplicationState.Off || peer[side].pdsk < DiskState.Inconsistent);
 
 /** Under quorum, a disk that `del-peer` has removed counts as missing until `forget-peer`. */
 export const deletedDisks = ({ usesQuorum, leftDisks, connections }: Resource): number[] =>

@@ -5,11 +5,18 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { absentNodes } from '../disk/superblock-writer';
-import { lineageOf, relationTo, sameUuid } from '../model/lineage';
+import { relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
 import { hasNode } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { currentUuidOf, deletedDisks, hasNewerUuidThan, isStale, isUnknownTo } from './data-trust';
+import {
+  currentUuidOf,
+  hasNewerUuidThan,
+  isStale,
+  isUnknownTo,
+  isVoteVoid,
+  ownDiskKnowsVote,
+} from './data-trust';
 import { hasOwnData, servesData } from './node-data';
 import { isOrBecomesSyncTarget, peerSays } from './derived';
 
@@ -22,23 +29,6 @@ const servesVotedData = (peer: PeerDevice): boolean => servesData(peer) && knows
 const hasUuidThatKnowsVote = (peer: PeerDevice): boolean =>
   knowsVote(peer) ||
   peer.device.peerDevices.some((one) => servesVotedData(one) && sameUuid(one.peerUuid, peer.peerUuid));
-
-export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
-  backing !== undefined &&
-  vote.uuid !== 0n &&
-  relationTo(lineageOf(backing.superblock), vote.uuid) !== 'unknown';
-
-/** No disk knows the UUID of the vote: there is no vote, the disks were restored or recreated, or nothing was written under that UUID. */
-function isVoteVoid(device: Device, seen = device.vote.seenSince): boolean {
-  const { options, now, vote, peerDevices, resource } = device;
-  const isSeen =
-    options.intentionalDiskless ||
-    (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device) && deletedDisks(resource).length === 0);
-  const lacksIt = ({ peerNodeId, now: { repl, pdsk } }: PeerDevice): boolean =>
-    hasNode(vote.unknownTo, peerNodeId) &&
-    ((repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent) || hasNode(seen, peerNodeId));
-  return isSeen && peerDevices.filter(wantsBitmap).every(lacksIt);
-}
 
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
   now.repl > ReplicationState.Off && connection.now.peerRole === Role.Primary && session.peerQuorate;

@@ -76,7 +76,7 @@ const hasEquivalentUuid = ({ device, peerUuid: peer }: PeerDevice): boolean =>
  * The peer has every completed write, unless it refused one, or was lost with unflushed writes whose only other copy was our disk (a
  * Primary that never had a disk still retains those). While we have accessible data, we only move forward to a withdrawn UUID.
  */
-function servesForExposed(peerDevice: PeerDevice): boolean {
+export function servesForExposed(peerDevice: PeerDevice): boolean {
   const { device, known, refusedWrite, peerUuid: peer } = peerDevice;
   if (!hasEquivalentUuid(peerDevice)) return false;
   if (refusedWrite === 'completed' || (known.unflushedUuid !== 0n && !device.options.intentionalDiskless))

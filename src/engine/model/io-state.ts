@@ -303,7 +303,8 @@ export interface PeerRead extends SectorRange {
   readonly awaitedDagtag: number;
   /** Instead of a dagtag: the sequence number of our P_FLUSH_REQUESTS that the Primary has to answer. */
   readonly awaitedFlush: number;
-  begin(): void;
+  /** `flushed`: the Primary that has given that answer. */
+  begin(flushed?: Connection): void;
   release(): void;
   acknowledged(): void;
 }

@@ -14,6 +14,7 @@ import {
 } from '../facts/data-trust';
 import {
   actsAsEstablished,
+  hasDisk,
   isInResync,
   isOrBecomesSyncSource,
   isOrBecomesSyncTarget,
@@ -22,6 +23,7 @@ import {
 import { whoLacksWrites } from '../facts/equal-uuids';
 import { missesFarWrites } from '../facts/far-primaries';
 import { hasStableSource } from '../facts/stable-source';
+import { servesForExposed } from '../handshake/diskless';
 import { reportsUuid } from '../model/lineage';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, type Resource } from '../model/objects';
@@ -41,6 +43,8 @@ export interface DueResync {
     | 'find-source'
     /** No disk is UpToDate, and a diskless Primary exposes our UUID: a new handshake makes our disk UpToDate, if it lacks nothing. */
     | 'reconnect'
+    /** We are that Primary, and the peer has our data under another UUID, which only a handshake can expose. */
+    | 'equivalent-uuid'
     /** We are the source of a resync that the peer has never begun, or wait for its bitmap: a new handshake settles it. */
     | 'one-sided';
   /** Milliseconds for which the resync must stay due, since other nodes may make it needless. Infinity: something else has to end first. */
@@ -62,6 +66,7 @@ const TURN = 3000;
 export const dueResyncs = (device: Device): DueResync[] => [
   ...device.peerDevices.flatMap(dueByBits),
   ...dueByDisks(device),
+  ...dueByUnusedUuid(device),
   ...device.peerDevices
     .filter(isOneSided)
     .map((peer) => ({ peer, kind: 'one-sided' as const, patience: PATIENCE_OF_CONSISTENT })),
@@ -167,6 +172,14 @@ function dueByDisks(device: Device): DueResync[] {
   return due('catch-up', sources.find(hasOurUuid), patience);
 }
 
+function dueByUnusedUuid({ resource, now, hasData, peerDevices }: Device): DueResync[] {
+  if (!resource.isPrimary || now.disk !== DiskState.Diskless || hasData) return [];
+  const peer = peerDevices.find(
+    (one) => hasDisk(one.now) && one.now.pdsk >= Outdated && mayReconnect(one) && servesForExposed(one),
+  );
+  return peer === undefined ? [] : [{ peer, kind: 'equivalent-uuid', patience: PATIENCE_OF_CONSISTENT }];
+}
+
 /** No resync is running. A paused one does not count if we are its source, or its source is Inconsistent: both may wait for our disk. */
 const bringsNothing = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
   !isInResync(repl) ||
@@ -177,8 +190,10 @@ const isDisklessPrimary = ({ connection, now }: PeerDevice): boolean =>
   connection.now.peerRole === Role.Primary && now.pdsk === DiskState.Diskless;
 
 /** Not under fencing, where dropping the connection would get this host fenced. */
+const mayReconnect = ({ connection }: PeerDevice): boolean => connection.options.fencing === 'dont-care';
+
 const waitsForOurData = (peer: PeerDevice): boolean =>
-  isDisklessPrimary(peer) && hasOurUuid(peer) && peer.connection.options.fencing === 'dont-care';
+  isDisklessPrimary(peer) && hasOurUuid(peer) && mayReconnect(peer);
 
 const isSource = ({ now: { repl, pdsk } }: PeerDevice): boolean =>
   actsAsEstablished(repl) && pdsk === UpToDate;

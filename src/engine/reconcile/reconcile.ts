@@ -75,6 +75,7 @@ function start(due: DueResync, done: () => void): void {
     done();
   };
   if (kind === 'reconnect') return reconnect('The Primary waits for our data');
+  if (kind === 'equivalent-uuid') return reconnect('The peer has our data under another UUID');
   if (kind === 'one-sided') return reconnect('The peer has not begun this resync');
   if (kind === 'compare') {
     sendUuids(peer, UUID_FLAG.RESYNC);

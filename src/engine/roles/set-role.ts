@@ -6,7 +6,7 @@ import { hasUpToDateDisk, isSyncTarget } from '../facts/derived';
 import { whyNoPromotionOnPeers } from '../facts/quorum-view';
 import { changeWord } from '../model/change-words';
 import { keepOwnData } from '../model/connect-options';
-import { syncMetadata } from '../model/meta-data';
+import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { committedDevice } from '../model/state-change';
@@ -95,7 +95,11 @@ class RoleChange {
       word: () =>
         changeWord({ role, ...(remedies.has('trust-own-disk') && promotes && { disk: DiskState.UpToDate }) }),
     };
-    changeClusterWide(resource, change, (code, infoTexts) => this.onResult(code, infoTexts));
+    // If the disk failed before it had stored the last Primary's UUID, we would wait for data that no disk has.
+    const storing = resource.isPrimary || !promotes ? [] : resource.devices.filter(hasUnstoredUuid);
+    whenAll(storing, syncMetadata, () =>
+      changeClusterWide(resource, change, (code, infoTexts) => this.onResult(code, infoTexts)),
+    );
   }
 
   private edit(outcome: ClusterOutcome | undefined): void {

@@ -151,7 +151,8 @@ const comparesReads = (peer: PeerDevice): boolean =>
 function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): boolean {
   const { device, peerNodeId } = peer;
   // Peers already know from its flag that a crashed Primary has last writes of its own.
-  if (node === peerNodeId || device.crashedPrimary || device.now.disk < DiskState.Outdated) return false;
+  if (node === peerNodeId || device.crashedPrimary || device.now.disk === DiskState.Inconsistent)
+    return false;
   // Which last writes an absent node got is left to the nodes that connect to it, as in the recorded kernel module.
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =

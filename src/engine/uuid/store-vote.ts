@@ -1,8 +1,8 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { afterDeferred } from '../state/transaction';
-import { currentUuidOf } from '../facts/data-trust';
-import { doubtsAbsence, holdsStaleVote, knowsVote, ownDiskKnowsVote, uuidToVoteFor } from '../facts/vote';
+import { currentUuidOf, ownDiskKnowsVote } from '../facts/data-trust';
+import { doubtsAbsence, holdsStaleVote, knowsVote, uuidToVoteFor } from '../facts/vote';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';

@@ -1050,6 +1050,26 @@ test.each([
     'luck 169; pause-sync c b; pause-sync a b; pull b; mend b; lag a c 358 data,; wait, 9 ms; unplug a b,; crash b, 1 ms; resume-sync c b; resume-sync a b',
   ],
   ['three-disks', 'al-updates no; isolate c'],
+  [
+    'three-disks',
+    'load flushes=0.03; lag b a 25,; lag c b 72 data,; invalidate c, until change 2; unplug a b,; unplug a c, until change 3; heal a c,; wait, until change 2; heal a b',
+  ],
+  [
+    'four-disks-client-two-copies',
+    'load writers=8 burst=40 think=100; slow-disk d 0.65,; slow-helpers d 1200; wait, 4.1 ms; pull b, until change 3; crash e, 1.2 ms; mend b,; crash a, until change 8; isolate a d',
+  ],
+  [
+    'two-disks-client',
+    'luck 13902; load seed=224 burst=6 later=6 think=1 eager=1 flushes=0.4 reads=0.1; lag a b 5.4 data,; slow-attach a 470,; slow-attach b 4600,; slow-attach c 3700,; invalidate-remote c a; crash a, 6.5 ms; hang b',
+  ],
+  [
+    'three-disks-client',
+    'luck 805; load writers=1 burst=40 think=100; slow-disk b 5,; lag a c 60 data,; wait, 4 ms; pull b, until change 4; crash d, 180 ms; up b,; mend b, until change 4; isolate a',
+  ],
+  [
+    'two-disks-client-linstor',
+    'luck 82842; load seed=681 writers=8 burst=40 later=6 think=1 flushes=0.15 reads=0.4 sectors=12; slow-disk a 17,; lag a b 1.5 data,; lag a c 0.86 control,; slow-disk b 33,; lag b a 7.6,; lag b c 0.95 data,; lag c a 2.7 control,; lag c b 2.7,; throttle 40, 1 ms; verify a b; wait, 8.2 ms; fail a,; down b; mend a; slow-disk a 18,',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -56,7 +56,11 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   readonly sector = this.block.sector;
   readonly sectors = this.block.sectors;
   readonly awaitedDagtag = this.block.dagtag || Infinity;
-  readonly awaitedFlush = this.block.dagtag === 0 ? this.peerDevice.resource.io.flushSequence + 1 : Infinity;
+  /** A Primary need not tell its position to a disk that it does not write to. */
+  private readonly followsWrites = getsWrites(this.peerDevice.device.now.disk);
+  readonly awaitedFlush =
+    this.block.dagtag !== 0 && this.followsWrites ? Infinity : this.peerDevice.resource.io.flushSequence + 1;
+  private isAfterFlush = false;
   private readonly isForHole = this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
   private data: Uint8Array = NO_DATA;
   private backing: BackingDevice | undefined;
@@ -73,10 +77,10 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
 
   start(): void {
     this.peerDevice.io.countUnacked(1);
-    const { peerDevice, block, primaryAhead } = this;
-    if (!getsWrites(peerDevice.device.now.disk)) this.begin();
-    else if (primaryAhead !== undefined) primaryAhead.io.dagtagWaiters.push(this);
-    else if (block.purpose === 'resync' && block.dagtag === 0) beginAfterWritesInFlight(this);
+    const { block, followsWrites, primaryAhead } = this;
+    const mayMissWrites = followsWrites ? block.dagtag === 0 : primaryAhead !== undefined;
+    if (followsWrites && primaryAhead !== undefined) primaryAhead.io.dagtagWaiters.push(this);
+    else if (block.purpose === 'resync' && mayMissWrites) beginAfterWritesInFlight(this);
     else this.begin();
   }
   /** A connected Primary of which the requester has seen later writes than we have. */
@@ -89,8 +93,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     return primary !== undefined && isConnected(primary) && primary.lastDagtag < dagtag ? primary : undefined;
   }
   /** Starts the read: the writes that it depends on (its dagtag) have arrived, or never will. */
-  begin(): void {
+  begin(flushed?: Connection): void {
     const { connection } = this.peerDevice;
+    this.isAfterFlush = flushed?.peerNodeId === this.block.dagtagNodeId;
     const { replacements, readUpTo } = connection.io;
     if (this.block.purpose !== 'resync' || readUpTo === replacements) return this.read();
     // Pings first, so that a P_PEERS_IN_SYNC sent before our blocks were replaced cannot arrive after the new data.
@@ -119,7 +124,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private get mayBeTooOld(): boolean {
     const { peerDevice, block } = this;
     if (block.purpose !== 'resync' || peerDevice.device.now.disk < DiskState.Outdated) return false;
-    return isTakenForUpToDate(peerDevice) || this.primaryAhead !== undefined;
+    return isTakenForUpToDate(peerDevice) || (this.primaryAhead !== undefined && !this.isAfterFlush);
   }
   private mayServe({ bitmap }: BackingDevice): boolean {
     const { device, now, bitmapSlot } = this.peerDevice;
@@ -197,7 +202,11 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private refuse(outcome: ReadErrorOutcome = 'failed'): void {
     const { peerDevice, block } = this;
     const { purpose } = block;
-    const paused = peerDevice.now.repl === ReplicationState.PausedSyncS;
+    // After `invalidate` the target also asks peers that stay Established. It pauses when it learns that we are Inconsistent.
+    const { now, device } = peerDevice;
+    const isInconsistent =
+      now.repl === ReplicationState.Established && device.now.disk === DiskState.Inconsistent;
+    const paused = isInconsistent || now.repl === ReplicationState.PausedSyncS;
     const mayTellWhy = purpose === 'resync' ? !paused && knowsBadBlocks(peerDevice) : purpose === 'copy';
     if (outcome === 'bad' && mayTellWhy) this.replyBad();
     else if (!isOfSync(purpose)) {

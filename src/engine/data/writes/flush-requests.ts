@@ -155,7 +155,7 @@ function beginReads(primary: Connection, sequence: number): void {
   const { io, now, resource } = primary;
   const answered = now.peerRole === Role.Primary ? sequence : Number.MAX_VALUE;
   for (const read of io.dagtagWaiters.splice(0)) {
-    if (read.awaitedFlush <= answered) read.begin();
+    if (read.awaitedFlush <= answered) read.begin(primary);
     else io.dagtagWaiters.push(read);
   }
   if (hasReadsAwaitingFlush(primary) && sequence === resource.io.flushSequence) askPrimaries(resource);
