@@ -153,6 +153,8 @@ function differsByBitsOnly(peer: PeerDevice, slot: PeerSlot09, node: number): bo
   // Peers already know from its flag that a crashed Primary has last writes of its own.
   if (node === peerNodeId || device.crashedPrimary || device.now.disk === DiskState.Inconsistent)
     return false;
+  // A restarted diskless Primary must not count on a disk that returns without its cache (restart/same-data.ts).
+  if (device.now.disk === DiskState.Negotiating && !device.mayLackWrites) return false;
   // Which last writes an absent node got is left to the nodes that connect to it, as in the recorded kernel module.
   const isAway = (device.peerDeviceOf(node)?.now.repl ?? ReplicationState.Off) < ReplicationState.Established;
   const isNews =

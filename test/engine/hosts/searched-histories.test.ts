@@ -1070,6 +1070,10 @@ test.each([
     'two-disks-client-linstor',
     'luck 82842; load seed=681 writers=8 burst=40 later=6 think=1 flushes=0.15 reads=0.4 sectors=12; slow-disk a 17,; lag a b 1.5 data,; lag a c 0.86 control,; slow-disk b 33,; lag b a 7.6,; lag b c 0.95 data,; lag c a 2.7 control,; lag c b 2.7,; throttle 40, 1 ms; verify a b; wait, 8.2 ms; fail a,; down b; mend a; slow-disk a 18,',
   ],
+  [
+    'four-disks-client-linstor',
+    'volumes 2; load writers=4 burst=16 later=6 think=100 flushes=0.03 reads=0.4 sectors=12; lag a c 0.47 data,; lag b d 0.59,; lag c a 1.9,; lag c d 1.9,; lag d b 0.13 control,; slow-votes a 91; isolate e, until disk-operation 1; fail c volume 1, until partial-write 2; mend c,; wait, until partial-write 1; wait, 0.033 ms; heal c e,; lag c e 1.8,; lag e c 0.18 control,; wait, until partial-write 1; wait, 0.12 ms; invalidate-remote a c, until partial-write 1; heal a e,; lag a e 0.13,; lag e a 0.41 data,; jitter e a 0.87,; write,; wait, until disk-operation 8; hold e a, until disk-operation 20; isolate a, until disk-operation 4; heal a e,; heal a d,; lag a d 0.37 control,; invalidate-remote d b; kill d; up e',
+  ],
 ])('%s: %s', (layout, steps) => {
   expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
 });

@@ -225,7 +225,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       if (peerNodeId !== peerDevice.peerNodeId) tellSyncTarget(this, peerNodeId);
   }
 
-  /** We begin to resync `target`, of this volume. The bitmaps are exchanged before the peer ack says whether it has this write. */
+  /** `target`, of this volume, is told of our bits before the peer ack says whether it has this write. */
   setBitsFor(target: PeerDevice): void {
     if (target.bitmapSlot < 0) return;
     this.backing.bitmap.setRange(target.bitmapSlot, this.sector, this.sectors);

@@ -178,15 +178,19 @@ const unackedOfOthers = ({ device, connection }: PeerDevice): PeerWrite[] =>
 
 /**
  * The Primary is demoted, and we are about to report that we are stable. A target that begins its resync after that asks nobody for the
- * last peer acks (flush-requests.ts), so it is told of these writes now.
+ * last peer acks (flush-requests.ts), so it is told of these writes now. A disk that lost the Primary must see bits in that report,
+ * or it would tell others that it equals ours.
  */
 export function announceUnackedWrites(primary: Connection): void {
   for (const write of primary.io.awaitingPeerAck())
     for (const target of write.peerDevice.device.peerDevices) {
-      if (target === write.peerDevice || !isOrBecomesSyncSource(target.now.repl)) continue;
-      if (isSyncTarget(target.session.lastReplState)) continue;
-      write.setBitsFor(target);
-      sendOutOfSync(target, write.sector, write.sectors);
+      const { repl, pdsk } = target.now;
+      if (target === write.peerDevice) continue;
+      const isToBegin = isOrBecomesSyncSource(repl) && !isSyncTarget(target.session.lastReplState);
+      const hasLostPrimary =
+        actsAsEstablished(repl) && (pdsk === DiskState.Outdated || pdsk === DiskState.Consistent);
+      if (isToBegin || hasLostPrimary) write.setBitsFor(target);
+      if (isToBegin) sendOutOfSync(target, write.sector, write.sectors);
     }
 }
 
