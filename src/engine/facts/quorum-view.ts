@@ -16,7 +16,7 @@ import { deletedDisks, hasNewerUuidThan, isDetached, isRealUuid } from './data-t
 import { mayHaveBecomeUpToDate } from './absent-disk';
 import { hasOwnData, servesData } from './node-data';
 import { decideQuorum, NO_PEER_WITH_QUORUM, type QuorumDecision, type QuorumPeer } from './quorum';
-import { equivalentUuids } from './unused-uuid';
+import { equivalentUuids, hasWithdrawnUuid } from './unused-uuid';
 
 export const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -87,7 +87,9 @@ const asAbsent = (peer: QuorumPeer): QuorumPeer => ({
 function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: PeerDeviceChange): QuorumPeer {
   const { uuids } = peerDevice;
   if (seen.pdsk !== DiskState.UpToDate && hasOvertakenPrimary(peerDevice)) return asAbsent(seen);
-  const isBehind = node.peers.some((other) => hasNewerUuidThan(other.peerDevice, uuids?.currentUuid));
+  const isBehind = node.device.peerDevices.some(
+    (other) => hasNewerUuidThan(other, uuids?.currentUuid) && !hasWithdrawnUuid(other),
+  );
   return isBehind && seen.pdsk === DiskState.UpToDate ? { ...seen, pdsk: DiskState.Outdated } : seen;
 }
 

@@ -18,6 +18,10 @@ export function skippedUuids(device: Device): readonly bigint[] {
   return chain.slice(chain.findIndex((uuid) => sameUuid(uuid, device.exposedUuid)) + 1);
 }
 
+/** The peer was sent a UUID under which nothing was written, so its data are no newer than the exposed ones. */
+export const hasWithdrawnUuid = ({ device, peerUuid }: PeerDevice): boolean =>
+  skippedUuids(device).some((uuid) => sameUuid(uuid, peerUuid));
+
 /** The UUIDs after the peer's, up to the exposed one: we have moved forward to a withdrawn UUID while this peer was connected. */
 export function uuidsMissedBy({ device, peerUuid }: PeerDevice): readonly bigint[] {
   const uuids = [...device.known.exposedUuidPredecessors, device.exposedUuid];

@@ -5,7 +5,7 @@ import { isDetached, isSetTo } from '../facts/data-trust';
 import { hasOwnData } from '../facts/node-data';
 import { otherDiskfulPeers } from '../facts/peer-devices';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';
-import { equivalentUuids, skippedUuids } from '../facts/unused-uuid';
+import { equivalentUuids, hasWithdrawnUuid } from '../facts/unused-uuid';
 import { remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { hex16, logLine } from '../model/object-log';
 import { type PeerDevice, wantsBitmap } from '../model/objects';
@@ -77,11 +77,11 @@ const hasEquivalentUuid = ({ device, peerUuid: peer }: PeerDevice): boolean =>
  * Primary that never had a disk still retains those). While we have accessible data, we only move forward to a withdrawn UUID.
  */
 export function servesForExposed(peerDevice: PeerDevice): boolean {
-  const { device, known, refusedWrite, peerUuid: peer } = peerDevice;
+  const { device, known, refusedWrite } = peerDevice;
   if (!hasEquivalentUuid(peerDevice)) return false;
   if (refusedWrite === 'completed' || (known.unflushedUuid !== 0n && !device.options.intentionalDiskless))
     return false;
-  return !device.hasData || skippedUuids(device).some((uuid) => sameUuid(uuid, peer));
+  return !device.hasData || hasWithdrawnUuid(peerDevice);
 }
 
 /** Goes on from the peer's UUID, if that stands for our data. True: the handshake must be repeated, as the peer has compared with the other. */
