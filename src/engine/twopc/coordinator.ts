@@ -33,6 +33,7 @@ import { ownTurn, restAfterConnect } from './connect-turns';
 import { beginHandshake, endSession, isComparing84 } from './exchange';
 import { hangsTooLongFor } from './hanging-disk';
 import { noteLeftOut, noteVoteGiven } from './keep-votes';
+import { overtakesLossOfQuorum } from './quorum-in-reply';
 import { cannotBeOutdated, outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
 import { isConnected } from '../facts/derived';
 import { sendState } from '../send/announce';
@@ -198,7 +199,7 @@ class Coordinator implements LocalTransaction {
   onReply(connection: Connection, reply: Reply): void {
     if (!this.preparing || reply.tid !== this.tid || reply.initiatorNodeId !== this.resource.nodeId) return;
     if (this.votes.get(connection) !== 'pending') return;
-    const vote = voteIn(reply);
+    const vote = overtakesLossOfQuorum(connection, reply) ? 'retry' : voteIn(reply);
     this.votes.set(connection, vote);
     if (vote === 'yes') {
       this.outcome[connection === this.leaving ? 'targetReachable' : 'reachable'] |= reply.reachableNodes;

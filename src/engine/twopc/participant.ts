@@ -40,6 +40,7 @@ import { addOwnPrimary } from './check-primaries';
 import { beginHandshake, endSession } from './exchange';
 import { hangsTooLongFor, leaveIfDiskHangs } from './hanging-disk';
 import { noteLeftOut, noteVoteGiven } from './keep-votes';
+import { reachableInReply } from './quorum-in-reply';
 import { editRemoteChange, joiningPeer, remoteOptions } from './remote-edit';
 import { commitAgreedSize, prepareResize } from './remote-resize';
 import { isFarPromotion, validate } from './remote-vote';
@@ -59,7 +60,8 @@ const keyOf = (packet: { initiatorNodeId: number; tid: number }): string =>
 
 function reply(to: Connection, packet: Prepare, type: ReplyType, outcome: ClusterOutcome): void {
   const { volume, tid, initiatorNodeId } = packet;
-  const { reachable: reachableNodes, primaryNodes, weakNodes } = outcome;
+  const { primaryNodes, weakNodes } = outcome;
+  const reachableNodes = reachableInReply(to, outcome.reachable);
   to.link.sendControl({ type, volume, tid, initiatorNodeId, reachableNodes, primaryNodes, weakNodes });
 }
 

@@ -6,6 +6,7 @@ import { RandomStream } from '../world/random-stream';
 import { drawDepartures } from './draw-departures';
 import { drawHistory } from './draw-history';
 import { drawInterruption } from './draw-interruption';
+import { drawLastLink } from './draw-last-link';
 import { drawSplit } from './draw-split';
 import { type Limits, type Move, patternsWithin } from './patterns';
 import { shortenHistory } from './shorten-history';
@@ -51,7 +52,7 @@ const turnsOf = (layout: NamedLayout): number =>
 const PATTERN_ROUNDS = 5;
 
 /** Interruptions are short, and get more turns. */
-const SPLITS = [drawSplit, drawDepartures, drawInterruption, drawInterruption];
+const SPLITS = [drawSplit, drawDepartures, drawInterruption, drawInterruption, drawLastLink];
 
 interface Plan {
   readonly layout: NamedLayout | undefined;

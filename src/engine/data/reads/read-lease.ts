@@ -110,3 +110,9 @@ function leaseEnd(device: Device, peers: readonly PeerDevice[]): number {
 const isLossOpen = ({ twopc, connections, members }: Resource): boolean =>
   twopc.asksAboutLostPeer ||
   connections.some(({ now, peerNodeId }) => isFailure(now.cstate) && hasNode(members, peerNodeId));
+
+/** Disks that we cannot bind could have quorum, unless a commit that a neighbour has forwarded to them has arrived and outdated them. */
+export const reliesOnForwardedCommit = (device: Device): boolean =>
+  device.peerDevices.some(
+    (peer) => hasVote(peer) && !isAsked(peer) && hasNode(device.resource.members, peer.peerNodeId),
+  ) && othersMayHaveQuorum(device, device.peerDevices.filter(isAsked));

@@ -20,23 +20,24 @@ import { startWrite, writeFlow } from '../writes/admit-write';
 import { answer } from './ask-peer';
 import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
 import { handleReadError } from './read-errors';
+import { reliesOnForwardedCommit } from './read-lease';
 
 const isSolePrimary = ({ resource: { isPrimary, usesQuorum, connections } }: Device): boolean =>
   isPrimary &&
   usesQuorum &&
   connections.every((peer) => peer.now.peerRole !== Role.Primary && peer.options.protocol === 'C');
 
-/** An absent disk may have our current UUID, but different last writes. */
+/** An absent disk may have our current UUID, but different last writes. Or only the commit after the UUID can show that it is Outdated. */
 export const readNeedsUuid = (device: Device): boolean =>
   device.newUuid.isNeeded &&
   device.hasData &&
   isSolePrimary(device) &&
-  device.peerDevices.some(
-    (peer) =>
-      wantsBitmap(peer) &&
-      peer.now.pdsk !== DiskState.UpToDate &&
-      (!device.hasWritten || hasLostWrites(peer) || outOfSyncBits(peer) > 0),
-  );
+  (device.peerDevices.some(mayHaveOtherWrites) || reliesOnForwardedCommit(device));
+
+const mayHaveOtherWrites = (peer: PeerDevice): boolean =>
+  wantsBitmap(peer) &&
+  peer.now.pdsk !== DiskState.UpToDate &&
+  (!peer.device.hasWritten || hasLostWrites(peer) || outOfSyncBits(peer) > 0);
 
 /** A node that was demoted by force has not waited for its writes, and one of them is still on its way to these sectors of our disk. */
 export const awaitsFormerPrimary = ({ io, resource }: Device, { sector, sectors }: SectorRange): boolean =>
