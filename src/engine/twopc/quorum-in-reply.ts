@@ -3,15 +3,15 @@
  * can overtake the P_STATE which withdraws the report. So a disk without quorum leaves itself out of the reachable nodes of its reply.
  * Every coordinator, also a kernel module, adds its neighbours to those anyway.
  */
-import { DiskState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../control/contract/states';
 import { hasOwnData, servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, ownNode, type PeerDevice } from '../model/objects';
 import { type Reply } from '../model/twopc-state';
 import { hasNode, type NodeMask } from '../node-mask';
 
-const hasLostQuorum = ({ device: { now } }: PeerDevice): boolean =>
-  now.disk >= DiskState.Inconsistent && !now.haveQuorum;
+const hasLostQuorum = ({ now: { repl }, device: { now } }: PeerDevice): boolean =>
+  repl > ReplicationState.Off && now.disk >= DiskState.Inconsistent && !now.haveQuorum;
 
 export const reachableInReply = ({ resource, peerDevices }: Connection, reachable: NodeMask): NodeMask =>
   peerDevices.some(hasLostQuorum) ? reachable & ~ownNode(resource) : reachable;
