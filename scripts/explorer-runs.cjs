@@ -24,7 +24,7 @@ const USUAL = [
   oneStep('three-disks-io-error'),
 ];
 
-/** Any two steps, then two faults and an operation. A layout has 48,000 to 84,000 histories: about two hours. */
+/** Any two steps, then two faults and an operation. Each layout takes about an hour. */
 const operationsOn = (...layouts) =>
   ['--operations 2 --steps 2', '--operations 1'].flatMap((steps) =>
     layouts.map((layout) => `--layout ${layout}-io-error --placement none ${steps}`),
