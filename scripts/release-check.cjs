@@ -16,9 +16,11 @@ Runs these steps, or all that have not passed yet. Exits with 1 while any step i
 /** These say where files are. Any other variable of udrbd could make a step smaller than the page says. */
 const NAMES_FILES =
   /^UDRBD_(KERNEL_MODULES|GUEST_KERNEL|EARLIER|DEBIAN|UDEV|HARNESS|PIRAEUS|REACTOR|SCENARIOS)/;
+const stepsBeginning = (start) => Object.keys(suites).filter((name) => name.startsWith(start));
 const FORMER_NAMES = new Map([
   ['suites', Object.keys(suites).filter((name) => suites[name].ci !== undefined)],
-  ['operations', Object.keys(suites).filter((name) => name.startsWith('operations-'))],
+  ['explore', stepsBeginning('explore-')],
+  ['operations', stepsBeginning('operations-')],
   ['kernel-matrix', ['kernel']],
 ]);
 const recordedSteps = () => stepsOf(suites, currentRuns(root, suites));

@@ -29,6 +29,14 @@ const searchFor = (seconds, options) => ({
   ...simulated(`dist/search.cjs --seconds ${seconds} ${options}`, passed('histories')),
   isRandom: true,
 });
+/** A layout of four nodes takes longer than all of three nodes together, so it is a step of its own. */
+const twoFaultsOn = (what, ...layouts) => ({
+  what: `any two faults on ${what}`,
+  ...simulated(`dist/explore.cjs --all ${layouts.map((name) => `--layout ${name}`).join(' ')}`, EXPLORED),
+});
+const THREE_NODES = ['three-disks', 'tiebreaker', 'two-disks-client']
+  .flatMap((name) => [name, `${name}-io-error`])
+  .concat('tiebreaker-both', 'two-disks-client-both');
 const operationsOn = (layout) => ({
   what: 'any two steps, and two faults with an operation',
   ...simulated(`scripts/explorer-runs.cjs operations-${layout} --all`, EXPLORED, 'dist/explore.cjs'),
@@ -79,7 +87,9 @@ module.exports = {
   'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand('test/power-cuts'), cases: [/^(\d+) power cuts were checked/, 'cuts'] },
   image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']) },
   restarts: { what: '50 reloads and 50 crashes under load', ...tests('test/slow/restarts-under-load'), env: { UDRBD_RESTARTS: '50' } },
-  explore: { what: 'any two faults on all layouts', ...simulated('dist/explore.cjs', EXPLORED) },
+  'explore-three-nodes': twoFaultsOn('all layouts of three nodes', ...THREE_NODES),
+  'explore-four-nodes': twoFaultsOn('three disks and a diskless Primary', 'three-disks-client'),
+  'explore-four-nodes-io-error': twoFaultsOn('three disks and a diskless Primary, with `io-error`', 'three-disks-client-io-error'),
   'operations-three-disks': operationsOn('three-disks'),
   'operations-tiebreaker': operationsOn('tiebreaker'),
   'operations-two-disks-client': operationsOn('two-disks-client'),

@@ -1,6 +1,6 @@
 /** The explorer plays what users get. */
 import { OPTION_GROUPS, optionOf } from '../../src/simulation/cluster/option-groups';
-import { layouts } from '../../src/simulation/explorer/layouts';
+import { layouts, promisedLayouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../src/simulation/history/parse-history';
 import { resourceFile } from '../../src/udrbd/init/resource-file';
 
@@ -29,4 +29,12 @@ test.each(ofInit)('%s has the options that init writes, and no others', (name, l
   expect(played.sort()).toEqual(
     written.filter((line) => !/^(disk|meta-disk|node-id) /.test(line) && isOption(line)).sort(),
   );
+});
+
+test("the release check explores each layout of the README's promise", () => {
+  const suites: Record<string, { command: string[] }> = require('../../scripts/suites.cjs');
+  const explored = Object.keys(suites)
+    .filter((name) => name.startsWith('explore-'))
+    .flatMap((name) => suites[name]?.command.filter((_, at, words) => words[at - 1] === '--layout'));
+  expect(explored.sort()).toEqual([...promisedLayouts.keys()].sort());
 });
