@@ -86,14 +86,15 @@ function flags({ it, pair }: Subject): void {
   });
 
   it('a Secondary is read-only again after blockdev --setrw', async () => {
-    await pair().run(`soon 'on alpha drbdsetup primary r0'; soon '[ $(blockdev --getro $B) = 1 ]'
+    await pair().run(`soon 'on alpha drbdsetup primary r0'; soon '[ $(cat $(sysfs $B)/ro) = 1 ]'
       blockdev --setrw $B; soon '[ $(cat $(sysfs $B)/ro) = 1 ]'
-      soon 'on alpha drbdsetup secondary r0'; soon '[ $(blockdev --getro $B) = 0 ]'`);
+      soon 'on alpha drbdsetup secondary r0'; soon '[ $(cat $(sysfs $B)/ro) = 0 ]'`);
   });
 
+  // Each close of $B makes the daemon check the flag a moment later. So this test and the one before wait on sysfs.
   it("a Secondary's write after an unnoticed blockdev --setrw fails, and the Primary's block stays", async () => {
     const complaint = await pair()
-      .run(`soon 'on alpha drbdsetup primary r0'; soon '[ $(blockdev --getro $B) = 1 ]'
+      .run(`soon 'on alpha drbdsetup primary r0'; soon '[ $(cat $(sysfs $B)/ro) = 1 ]'
       mknod unwatched b $(stat -c '%Hr %Lr' $B); blockdev --setrw unwatched
       exec 4<>unwatched; head -c 4k /dev/urandom >&4; dd if=data of=$A bs=4k count=1 ${DIRECT}
       soon 'on alpha drbdsetup secondary r0'; soon "grep ' peer( ' beta/drbdd.log | tail -n 1 | grep -q 'Primary -> Secondary'"
