@@ -13,6 +13,7 @@ import { setUnflushedOutOfSync } from '../data/writes/lost-peer-writes';
 import { currentUuidOf, isDetached } from '../facts/data-trust';
 import {
   actsAsEstablished,
+  authoritativeNodes,
   combinedDependency,
   hasAccessibleData,
   hasAttached,
@@ -157,7 +158,8 @@ function sendsUuidsFirst(change: StateChange, node: DeviceChange, peer: PeerDevi
   const { announced, device } = peer.peerDevice;
   const hasNoData = device.backing === undefined && !hasAccessibleData(node, 'new');
   if (isDemotion(change) && hasNoData && !sameUuid(announced.currentUuid, device.exposedUuid)) return true;
-  return wasStable !== isStable(change, node, 'new');
+  // The UUIDs name our Primaries, and a sync target waits for the last writes of each.
+  return authoritativeNodes(change, node, 'old') !== authoritativeNodes(change, node, 'new');
 }
 
 /** Step 4g: whether the change is sent to the peer as P_STATE. */
