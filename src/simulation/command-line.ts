@@ -25,8 +25,8 @@ export async function runCommand<T>(
   run: (command: T) => boolean | Promise<boolean>,
 ): Promise<void> {
   if (process.argv.includes('--help')) return print(usage);
-  // The engine has no hot spot, and compiling it with inlining takes minutes of processor time.
-  v8.setFlagsFromString('--no-turbo-inlining');
+  // The engine has no hot spot. Node 20 needs minutes to compile it with inlining; Node 26 gains a tenth by it.
+  if (Number.parseInt(process.versions.node, 10) < 26) v8.setFlagsFromString('--no-turbo-inlining');
   let command: T | undefined;
   try {
     command = read();
