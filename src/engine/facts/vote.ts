@@ -40,6 +40,14 @@ function uuidOfWrites(primary: PeerDevice): bigint {
   return usesOwnDisk ? primary.peerUuid : primary.session.primaryWorksOn;
 }
 
+/** We are diskless and this Secondary has no current data, so only our P_CURRENT_UUID tells it which UUID our writes use. */
+export const votesByOurReport = ({ resource, device, connection, now, reportedDisk }: PeerDevice): boolean =>
+  resource.usesQuorum &&
+  device.now.disk === DiskState.Diskless &&
+  now.repl > ReplicationState.Off &&
+  connection.now.peerRole === Role.Secondary &&
+  reportedDisk !== DiskState.UpToDate;
+
 /** The UUID that the stored vote should hold now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;

@@ -2,8 +2,9 @@
 import { isSuccess, StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
-import { hasUpToDateDisk, isSyncTarget } from '../facts/derived';
+import { hasUpToDateDisk, isSyncTarget, weakNodes } from '../facts/derived';
 import { whyNoPromotionOnPeers } from '../facts/quorum-view';
+import { votesByOurReport } from '../facts/vote';
 import { changeWord } from '../model/change-words';
 import { keepOwnData } from '../model/connect-options';
 import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
@@ -12,7 +13,7 @@ import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../mod
 import { committedDevice } from '../model/state-change';
 import { type ChangeDone, type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { wakeStateWaiters, whenStateOrAfter } from '../model/waiters';
-import { hasNode } from '../node-mask';
+import { hasNode, nodeBit } from '../node-mask';
 import { sendState, sendUuids } from '../send/announce';
 import { checkPeers } from '../send/keep-alive';
 import { afterDemotion } from '../state/force-secondary';
@@ -221,7 +222,7 @@ function createForcedUuid(device: Device, done: () => void): void {
   });
 }
 
-/** Each connected peer gets our state of each volume; after a forced promotion the UUIDs first. */
+/** Each connected peer gets our state of each volume; before that the UUIDs, if it needs them. */
 function tellPeers(resource: Resource, forced: boolean): void {
   for (const connection of resource.connections) {
     if (connection.now.cstate !== ConnectionState.Connected) continue;
@@ -229,6 +230,10 @@ function tellPeers(resource: Resource, forced: boolean): void {
       if (forced) {
         sendUuids(peerDevice, 0n);
         compareAtNextState(peerDevice);
+      } else if (votesByOurReport(peerDevice)) {
+        // As a weak node it cannot take the UUID for its disk.
+        const weak = weakNodes(committedDevice(peerDevice.device), 'new') | nodeBit(peerDevice.peerNodeId);
+        sendUuids(peerDevice, 0n, weak);
       }
       sendState(peerDevice);
     }
