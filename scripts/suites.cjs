@@ -87,6 +87,8 @@ module.exports = {
   'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand('test/power-cuts'), cases: [/^(\d+) power cuts were checked/, 'cuts'] },
   image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']) },
   restarts: { what: '50 reloads and 50 crashes under load', ...tests('test/slow/restarts-under-load'), env: { UDRBD_RESTARTS: '50' } },
+  'apply-sequences': { what: '200 random sequences of `udrbd apply`', ...tests('test/slow/apply-sequences'), env: { UDRBD_RELEASE: '1', UDRBD_SEQUENCES: '1-200' } },
+  'scrub-damage': { what: 'scrubs of random damage, with 600 seeds', ...tests('test/daemon/scrub/random-damage'), env: { UDRBD_RELEASE: '1', UDRBD_SCRUB_SEEDS: '600' } },
   'explore-three-nodes': twoFaultsOn('all layouts of three nodes', ...THREE_NODES),
   'explore-four-nodes': twoFaultsOn('three disks and a diskless Primary', 'three-disks-client'),
   'explore-four-nodes-io-error': twoFaultsOn('three disks and a diskless Primary, with `io-error`', 'three-disks-client-io-error'),

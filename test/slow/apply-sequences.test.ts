@@ -11,14 +11,11 @@ import { forgetConnections, sharedConnections } from '../../src/drbdsetup/connec
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { hasHistory } from '../../src/udrbd/file-history';
 import { isEdited } from '../../src/udrbd/join-notes';
-import { isRelease } from '../depth';
 import { type HandEdit, IMPOSSIBLE, POSSIBLE } from '../udrbd/hand-edits';
 import { type Machines } from '../udrbd/machines';
 import { machinesWithSsh, typed } from '../udrbd/over-ssh';
 
-const [first = 1, last = first] = (process.env.UDRBD_SEQUENCES ?? (isRelease ? '1-200' : '1'))
-  .split('-')
-  .map(Number);
+const [first = 1, last = first] = (process.env.UDRBD_SEQUENCES ?? '1').split('-').map(Number);
 const [STEPS, PER_CLUSTER] = [3, 5];
 const HOSTS = [...'abcd'];
 const DEFAULTS = { 'max-buffers': 2048, 'max-epoch-size': 2048, 'al-extents': 1237, 'ko-count': 7 };

@@ -13,7 +13,7 @@ import { isRelease } from '../../depth';
 import { setLink } from '../../engine/hosts/clients';
 import { BLOCK, BLOCKS, blocksIn, ROT, RottingCluster, type RottingHost, ScrubRun } from './rotting-cluster';
 
-const SEEDS = Number(process.env.UDRBD_SCRUB_SEEDS ?? (isRelease ? 600 : 16));
+const SEEDS = Number(process.env.UDRBD_SCRUB_SEEDS ?? 16);
 const FIRST = Number(process.env.UDRBD_SCRUB_FIRST ?? 1);
 const STEPS = 14;
 /** The application writes to every tenth block, so that it meets the repairs. */
