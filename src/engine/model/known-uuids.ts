@@ -12,7 +12,7 @@ export class KnownUuids {
   awaitsVoters = false;
   /** The current UUID of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
-  /** Under quorum: the UUID that this Secondary exposed before it attached a disk that does not know it. 0 once that disk is UpToDate. */
+  /** Under quorum: the UUID of our vote, else the exposed one, if this Secondary has attached a disk that lacks it. 0 once that disk is UpToDate. */
   followedUuid = 0n;
   /** The current UUID of the UpToDate disk that a Primary has lost, until a write completes without it, or may on another node; 0 = none. */
   lostDiskUuid = 0n;

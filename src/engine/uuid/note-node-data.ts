@@ -149,8 +149,9 @@ export function noteAttached(device: Device, superblock: Superblock09): void {
   );
   const { resource, exposedUuid } = device;
   if (!resource.usesQuorum || resource.now.role === Role.Primary) return;
-  for (const uuid of [device.vote.uuid, exposedUuid])
-    if (isUnknownTo(device, uuid)) device.known.followedUuid = uuid;
+  // The exposed UUID may come from a Primary without quorum. No write has completed under it then, and it has not got our vote.
+  const followed = device.vote.uuid || exposedUuid;
+  if (isUnknownTo(device, followed)) device.known.followedUuid = followed;
 }
 
 /**
