@@ -1,5 +1,5 @@
 // Comments cite the pages of docs/drbd by name and section (`engine.md 5.7`): every page and section must exist, and so must every
-// file and heading that a page of the documentation links to.
+// source file that a comment names, and every file and heading that a page of the documentation links to.
 'use strict';
 const fs = require('node:fs');
 const path = require('node:path');
@@ -43,6 +43,16 @@ for (const file of files.filter((name) => SOURCES.test(name))) {
       else if (!known.has(number))
         problems.push(`${file}:${line}: docs/drbd/${page} has no section ${number}`);
     }
+  }
+}
+
+const isTracked = (name) => files.some((file) => `/${file}`.endsWith(`/${name.replace(/^(\.*\/)+/, '')}`));
+
+for (const file of files.filter((name) => SOURCES.test(name))) {
+  for (const [index, line] of read(file).split('\n').entries()) {
+    const names = /^\s*(?:\/\/|\/?\*)/.test(line) ? (line.match(/[\w./-]*\w\.ts\b/g) ?? []) : [];
+    for (const name of names.filter((one) => !isTracked(one)))
+      problems.push(`${file}:${index + 1}: ${name} does not exist`);
   }
 }
 

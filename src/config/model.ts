@@ -2,7 +2,7 @@
  * The meaning of a configuration, as every command reads it.
  *
  * A `Config` comes from `loadConfig` (load.ts). Fields marked "resolved" are filled in by
- * `resolvePeers` (resolve-local.ts) and are undefined before. Option lists are in the order in which
+ * `resolvePeers` (resolve-peers.ts) and are undefined before. Option lists are in the order in which
  * the real tool prints them (config-language.md 7.3): use them as they are, never sort.
  */
 

@@ -365,7 +365,7 @@ async function runCommand(line: CommandLine, io: DrbdadmIo, nodeName: string): P
   });
 }
 
-/** The commands of extra-commands.ts. */
+/** The commands of own-command-table.ts. */
 function runExtra(
   extra: ExtraCommandLine,
   io: DrbdadmIo,

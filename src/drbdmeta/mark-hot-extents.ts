@@ -1,5 +1,5 @@
 /*
- * Reads, marks and writes the parts of the bitmap that hot extents touch. Extents far apart are handled separately, so
+ * Sets the out-of-sync bits of the activity log's extents on disk. Extents far apart are handled separately, so
  * that a sparse bitmap stays sparse and a large one is not rewritten.
  */
 import { bitsPerExtent, extentByteRange } from '../metadata/bitmap-geometry';
@@ -18,7 +18,7 @@ interface Piece {
   readonly extents: number[];
 }
 
-/** Marks the extents (ascending) in a bitmap of `areaBytes`; returns how many bits of the device were clear before. */
+/** Sets the bits of the extents (ascending) in a bitmap of `areaBytes`; returns how many bits of the device were clear before. */
 export function markHotExtents(tool: Tool, md: MetaData, extents: Uint32Array, areaBytes: number): number {
   const { bmBytesPerBit, bmMaxPeers, effectiveSize } = md.record;
   const deviceBits = Math.ceil((effectiveSize * 512) / bmBytesPerBit);

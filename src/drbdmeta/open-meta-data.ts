@@ -146,7 +146,7 @@ function checkSize(tool: Tool, size: number): void {
     );
 }
 
-/** Opens, reads and judges. Prints what the reference prints when the stored size is too big. */
+/** Opens, reads and validates. Prints what the reference prints when the stored size is too big. */
 export function openMetaData(tool: Tool): MetaData {
   if (tool.format === 'v06') return openCounterFile(tool);
   const left = tool.host.handover?.take(tool);

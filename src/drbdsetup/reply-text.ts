@@ -14,8 +14,8 @@ const stateStatus: ReadonlyMap<number, number> = new Map([
 ]);
 
 /**
- * Meta-data of another node id are answered like none at all; the advice to create new ones would cost what is marked in
- * them.
+ * Meta-data of another node id get the same error code as missing ones; the advice to create new ones would lose their
+ * out-of-sync bits.
  */
 function textOf(code: number, infoTexts: readonly string[]): string | undefined {
   const isOfOtherNode = infoTexts.some((info) =>

@@ -89,7 +89,7 @@ export function relativeLayout(
   return { mdSizeSect, alOffset: 8, bmOffset, bitmapAreaBytes: (mdSizeSect - bmOffset) * SECTOR };
 }
 
-/** Computes all positions. Does not judge: a device that is too small yields negative positions. */
+/** Computes all positions. Does not validate: a device that is too small yields negative positions. */
 export function computeLayout(request: LayoutRequest): Layout {
   const relative = relativeLayout(request);
   return placeLayout(request, relative, superblockByte(request.deviceBytes, request.index));

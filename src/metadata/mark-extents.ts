@@ -10,7 +10,7 @@ export interface MarkedBits {
 }
 
 /**
- * Marks `extents` (ascending) in `chunk`, which holds the bitmap bytes [chunkStart, chunkStart + chunk.length) of the
+ * Sets the bits of `extents` (ascending) in `chunk`, which holds the bitmap bytes [chunkStart, chunkStart + chunk.length) of the
  * area. chunkStart is a multiple of 4 * maxPeers or the extents lie within. Returns how many of the first `countedBits` of
  * each slot changed.
  */

@@ -16,19 +16,19 @@ export const UUID_FLAG = {
   PRIMARY_LOST_QUORUM: 0x400n,
   SYNC_TARGET: 0x800n,
   HAS_UNALLOC: 0x1000n,
-  /** Ours alone, a kernel module takes no notice: the disk may lack the last writes of its generation. */
+  /** Only udrbd uses this flag and those below; a kernel module ignores them. The disk may lack the last writes of its current UUID. */
   MAY_LACK_WRITES: 0x1_0000_0000n,
-  /** As well: who finds nothing to sync in the handshake keeps what is marked, and brings it over. A kernel module forgets it. */
+  /** After a handshake without a resync, the sender keeps its out-of-sync bits and resyncs them. A kernel module clears them. */
   KEEPS_BITS: 0x2_0000_0000n,
-  /** As well: a verify may ask for digests of many blocks at a time. */
+  /** A verify may ask for digests of many blocks at a time. */
   VERIFIES_PIECES: 0x4_0000_0000n,
-  /** As well: no write has completed under the current UUID, and the sender takes it back if the peer does not know it. */
+  /** No write has completed under the current UUID, and the sender takes it back if the peer does not know it. */
   UNUSED_CURRENT: 0x8_0000_0000n,
-  /** As well: the sender had quorum until a new disk began to count, and no other node can have gained it since. */
+  /** The sender had quorum until a new disk began to count, and no other node can have gained it since. */
   HAD_QUORUM: 0x10_0000_0000n,
-  /** As well: a resync may step over holes. */
+  /** A resync may step over holes. */
   KNOWS_HOLES: 0x100_0000_0000n,
-  /** As well: the sender takes the packets from 0x7500 on, and `DDS.IN_TURNS`. */
+  /** The sender takes the packets from 0x7500 on, and `DDS.IN_TURNS`. */
   KNOWS_BAD_BLOCKS: 0x8000_0000_0000n,
 } as const;
 /** What a kernel module does not know of. */

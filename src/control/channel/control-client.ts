@@ -83,7 +83,7 @@ export class ControlClient {
   private readonly waiting = new Map<number, Waiter>();
   private nextId = 1;
   private greeted = false;
-  /** What is asked for in this turn and not sent yet. */
+  /** Requests of this event-loop iteration that are not sent yet. */
   private unsent = '';
   private readonly patience = new Alarm(() => this.giveUp());
   private reader: EventReader | undefined;

@@ -77,7 +77,7 @@ export function isServed(directory: string): boolean {
     const outcome = lockNow(fd);
     if (outcome === 'held' || outcome === 'failed') return true;
     if (isServedByFormer(directory) || isHeldByDaemon(formerHostName(fs.fstatSync(fd)))) return true;
-    // No daemon can start before we let go: the next tool need not look again, which costs it milliseconds.
+    // No daemon can start before we release the lock: the next tool need not look again, which costs it milliseconds.
     try {
       if (outcome === 'locked') noteEnd(directory);
     } catch {

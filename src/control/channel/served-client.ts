@@ -77,7 +77,7 @@ export class Client {
   private readonly reader = new LineReader(MAX_CLIENT_MESSAGE, (line) => this.onLine(line));
   private lastAsked = performance.now();
   private chain: RequestChain | undefined;
-  /** What is said in this turn and not sent yet. */
+  /** Output of this event-loop iteration that is not sent yet. */
   private unsent = '';
   /** Resolves when the last text that waits for `beforeSending` has gone to the socket. */
   private delayed: Promise<void> | undefined;

@@ -59,7 +59,7 @@ export class ControlServer {
     callbacks: ControlServerCallbacks,
   ): Promise<ControlServer | undefined> {
     const metricsPlace = readMetricsPlace(process.env);
-    // Nobody is accepted in this turn of the event loop.
+    // No client is accepted in this event-loop iteration.
     const onConnection = (socket: net.Socket, fd: number): void => control?.accept(socket, fd, callbacks);
     const place = await HostPlace.take(
       options.directory,

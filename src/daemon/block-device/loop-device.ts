@@ -91,7 +91,7 @@ async function configure(fd: number, file: string, backing: number, blockSize: n
   return result < 0 ? result : ioctl(fd, blockIoctl('BLKROSET'), new Int32Array([0]));
 }
 
-/** Lets go of the file; a loop device in use does so when it is closed for the last time. */
+/** Detaches the file; a loop device in use does so when it is closed for the last time. */
 export async function detachLoop(loop: number): Promise<void> {
   await setReadOnly(loop, false);
   // The settings outlive the device's user.

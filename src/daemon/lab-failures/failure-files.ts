@@ -63,7 +63,7 @@ function readAll<T extends object>(
       const value: unknown = JSON.parse(fs.readFileSync(path.join(directory, name), 'utf8'));
       if (isFailure(value)) found.set(name.slice(prefix.length, -END.length), value);
     } catch {
-      // Mended in this moment.
+      // The failure has just been repaired.
     }
   }
   return found;

@@ -345,7 +345,7 @@ export class Transmission implements ReplyHolder {
       giveBack(data);
     } else {
       this.events.sendShared(data);
-      // The stream has sent or copied it by the end of this turn.
+      // The stream has sent or copied it by the end of this event-loop iteration.
       setImmediate(giveBack, data);
     }
   }

@@ -1,9 +1,9 @@
 /**
- * The one door into the engine. Every callback of the operating system comes in as an input; inputs never nest, `soon`
- * tasks run after the input that asked for them and before the next (ports.ts). A turn goes on until nothing is left:
+ * The only entry point into the engine. Every callback of the operating system comes in as an input; inputs never nest, `soon`
+ * tasks run after the input that asked for them and before the next (ports.ts). An event-loop iteration runs all of:
  * inputs, then what was written to the network (it leaves together), then the disk operations that were asked for,
  * whose completions are inputs again. Sending before the local write overlaps the peer's work with ours. What is too small
- * for that leaves at the end of the turn, in one packet with what follows. Where no write waits for the peer, the disk starts
+ * for that leaves at the end of the iteration, in one packet with what follows. Where no write waits for the peer, the disk starts
  * first and works while we send.
  */
 import { performance } from 'node:perf_hooks';
@@ -16,7 +16,7 @@ export interface RoundEnd {
   endRound(): void;
 }
 
-/** After this many milliseconds a turn lets the operating system speak again. */
+/** After this many milliseconds the queue yields to the event loop. */
 const LONGEST_TURN = 20;
 /** What took so many milliseconds is remembered by its name. */
 const WORTH_A_NAME = 10;
@@ -135,7 +135,7 @@ export class InputQueue implements Scheduler {
     this.inputs.push(input);
     if (!this.running) this.continueLater();
   }
-  /** As `later`, for what comes by the hundred and can wait: in each turn as much as there is time for. */
+  /** As `later`, for what comes by the hundred and can wait: in each event-loop iteration as much as there is time for. */
   unhurried(action: () => void): void {
     this.waiting.push(action);
     if (this.waiting.length === 1) setImmediate(this.takeFromWaiting);
@@ -163,7 +163,7 @@ export class InputQueue implements Scheduler {
     this.lateWriters.push(writer);
     if (!this.running) this.continueLater();
   }
-  /** `writer` has a few bytes to send: called once when nothing else is left in this turn. */
+  /** `writer` has a few bytes to send: called once when nothing else is left in this event-loop iteration. */
   afterTurn(writer: RoundEnd): void {
     this.lastWriters.push(writer);
     if (!this.running) this.continueLater();

@@ -1,14 +1,14 @@
 /**
- * Warns when one turn of the event loop takes long by itself: nobody is answered meanwhile, and peers that ping give up in
+ * Warns when one event-loop iteration takes long by itself: no request is served meanwhile, and peers that ping give up in
  * the end. Only the processor time of this thread counts, for a busy machine is not our doing.
  */
 import fs from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { type Log } from '../../engine/ports';
 
-/** Milliseconds that a turn may take. */
+/** Milliseconds that an iteration may take. */
 const LONG = 100;
-/** A look begins when something happens, and ends so many milliseconds later: how late that comes is what a turn took. */
+/** Milliseconds of a timer that starts when something happens. Its delay is how long an iteration took. */
 const LOOK = 20;
 const NANOSECONDS = 1e6;
 

@@ -1,4 +1,4 @@
-/** The memory of the bitmaps (engine/data/marks/shared-bitmap.ts): files without a name, which the supervisor holds too. */
+/** The memory of the bitmaps (engine/bitmap/shared-bitmap.ts): files without a name, which the supervisor holds too. */
 import fs from 'node:fs';
 import { errorMessage } from '../../control/program/system-error';
 import { FormerBitmap } from '../../engine/bitmap/shared-bitmap';

@@ -64,7 +64,7 @@ export const extraCommands = [
 ] as const satisfies readonly ExtraCommand[];
 export type ExtraCommandName = (typeof extraCommands)[number]['name'];
 
-/** About what runs, not about the configuration: `run-live.ts` does them. */
+/** About what runs, not about the configuration: status-commands.ts runs them. */
 export const liveCommands = [
   {
     name: 'why',

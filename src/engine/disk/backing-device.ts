@@ -85,7 +85,7 @@ export class BackingDevice implements MetaDataTarget {
   /** Failed or Detaching was committed. */
   leaving = false;
   closed = false;
-  /** All bits are set and nobody is connected, so the activity log adds nothing (engine.md 11.5). */
+  /** All bits are set and no peer is connected, so the activity log adds nothing (engine.md 11.5). */
   alSuspended = false;
   /** At the attach, a connected peer had out-of-sync blocks that this disk may lack (`isInDoubt`). */
   blocksInDoubt = false;

@@ -27,7 +27,7 @@ function leastChanges({ selfChanges, peerChanges, resolveConflicts }: SplitBrain
   return yields ? 'target' : 'source';
 }
 
-/** After-sb-0pri: nobody is Primary now. */
+/** After-sb-0pri: no node is Primary now. */
 function zeroPrimaries(view: SplitBrainView): Side {
   const { selfWasPrimary, peerWasPrimary } = view;
   switch (view.options.afterSb0pri) {

@@ -90,7 +90,7 @@ export class ResourceTwopc {
 /** How many early aborts are remembered: more can only come from a confused peer. */
 export const MAX_SEEN_ABORTS = 64;
 
-/** `prepare`: validated only. `local`: nobody else is concerned. `commit`: agreed; the outcome is known. */
+/** `prepare`: validated only. `local`: no other node is concerned. `commit`: agreed; the outcome is known. */
 export type ChangePhase = 'prepare' | 'local' | 'commit';
 
 /** A size change (engine.md 7.5). Sizes in sectors. */

@@ -73,7 +73,7 @@ class Followers implements TimerWaiter {
     whenStateChanges(this.device.resource, () => this.review());
   }
 
-  /** True when nobody is awaited any more. */
+  /** True when no peer is awaited any more. */
   private review(): boolean {
     this.awaited = this.stillAwaited();
     const { awaited, done } = this;

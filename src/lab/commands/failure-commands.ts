@@ -1,4 +1,4 @@
-/** Commands that break things, and mend them. */
+/** Commands that inject failures, and repair them. */
 import { type Command } from 'commander';
 import { type Lab, LabError } from '../lab';
 import { changeDisks, type DiskChange, diskChanges } from '../disk-failures';

@@ -24,7 +24,7 @@ export function converge(cluster: CheckedCluster): void {
   }
   cluster.world.run(100);
   for (const node of cluster.nodes) if (!node.alive) node.start();
-  // A disk that has failed its reads is detached only in its node's turn, also if it is mended by then.
+  // A disk that has failed its reads is detached only in its node's turn, also if it is repaired by then.
   const lastDetach = cluster.world.now() + cluster.nodes.length * DETACH_IN_TURN;
   let demoting = false;
   const hasConverged = (): boolean => {

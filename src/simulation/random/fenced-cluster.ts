@@ -179,7 +179,7 @@ export class FencedCluster extends Cluster<FencedNode> {
     );
   }
 
-  /** Only with stonith does a Primary stand still until the ban is there: else it may have gone on, and nobody is trusted alone. */
+  /** Only with stonith does a Primary stand still until the ban is there: else it may have newer data, and no node is trusted alone. */
   private promote({ node }: Draw): boolean | void {
     const { fencing, 'allow-two-primaries': allowsTwo } = this.settings.net;
     if (!node.isIdle || node.isPrimary || !node.isUpToDate || this.fenceAgent.bans.has(node)) return false;

@@ -1,6 +1,6 @@
 /**
- * A write counts as done as long as a disk is there that took it. What was not answered before all of those were lost is written
- * again where there is a disk (write-path.ts).
+ * A write counts as done as long as a disk is there that took it. One that had not completed before all of those were lost is
+ * written again where there is a disk.
  */
 import { DiskState } from '../../../src/control/contract/states';
 import { type World } from '../../../src/simulation/world/world';

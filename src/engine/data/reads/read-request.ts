@@ -69,7 +69,7 @@ function submitRead(request: ReadRequest): void {
   }
 }
 
-/** A node without a disk has no list of bad blocks for `drbdadm why`. */
+/** A diskless node has no list of bad blocks for `drbdadm why`. */
 function noteBadRead({ device: { io, resource, backing }, sector, sectors }: ReadRequest): void {
   if (backing !== undefined) return;
   if (io.badRead === undefined)
