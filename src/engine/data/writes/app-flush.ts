@@ -108,7 +108,7 @@ export class AppFlush implements WaitingFlush, Task {
     const { device } = this;
     const own = bitOf(device.resource.nodeId);
     let holding = localError === 0 ? own : 0;
-    let lacking = (mayHaveLostCache(device) ? own : 0) | absentSincePromotion(device);
+    let lacking = (mayHaveLostCache(device) ? own : 0) | absentVoters(device);
     let mayGetCopy = false;
     for (const peer of device.peerDevices) {
       const { connection, now, peerNodeId } = peer;
@@ -127,9 +127,12 @@ export class AppFlush implements WaitingFlush, Task {
   }
 }
 
-/** Absent disks may hold the last writes of an earlier Primary, or of this one before a daemon restart, only in their caches. */
-function absentSincePromotion({ resource, hasWritten, backing, options, peerDevices }: Device): number {
-  if (hasWritten || !resource.usesQuorum) return 0;
+/**
+ * Under quorum an absent disk counts as lacking, as it does for a write. It may have had the last writes of an earlier Primary only in its
+ * cache; or it lacks ours, and the peer that was to make a majority for the new current UUID has left before it stored that.
+ */
+function absentVoters({ resource, backing, options, peerDevices }: Device): number {
+  if (!resource.usesQuorum) return 0;
   const own = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
   return own | bitsOf(peerDevices.filter(wantsBitmap).filter(({ now }) => now.pdsk !== DiskState.UpToDate));
 }
