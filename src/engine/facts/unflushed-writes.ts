@@ -33,7 +33,8 @@ export function hasUnsent({ connection, device }: PeerDevice): boolean {
       return true;
   return false;
 }
-const wasLostWithUnflushed = ({ known, device }: PeerDevice): boolean =>
+/** The peer was lost with completed writes in its cache that will not be resent, and our current UUID is still the same. */
+export const wasLostWithUnflushed = ({ known, device }: PeerDevice): boolean =>
   isSetTo(known.unflushedUuid, device.exposedUuid);
 
 /** Another disk may have lost completed writes of this Primary, and has our current UUID, so it may have resynced the peer since. */

@@ -20,9 +20,10 @@ import {
 import { largestRequest, logicalBlockSize } from '../facts/device-limits';
 import { hasMoreThanUuidsSay, lacksOurWrites } from '../facts/equal-uuids';
 import { hasUnannouncedDetach } from '../facts/may-write';
+import { hasOwnData } from '../facts/node-data';
 import { resolvedCurrent } from '../facts/own-uuids';
 import { withKeptVote } from '../facts/tiebreaker-vote';
-import { hasUnsent } from '../facts/unflushed-writes';
+import { hasUnsent, wasLostWithUnflushed } from '../facts/unflushed-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
 import { chosenAtConnect } from '../facts/verify-choice';
 import { isAnnounced, lineageOf, relationTo, sameUuid } from '../model/lineage';
@@ -131,6 +132,7 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
 /** One of the two disks has blocks that the other lacks, whatever their UUIDs say. */
 const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
   hasUnsent(peerDevice) ||
+  (hasOwnData(peerDevice.device) && wasLostWithUnflushed(peerDevice)) ||
   peerDevice.data.wantsPeersBits ||
   chosenAtConnect(peerDevice) !== undefined ||
   hasMoreThanUuidsSay(peerDevice);
