@@ -1,0 +1,34 @@
+/** A flush covers the writes that a lost peer had only in its cache: they have to be on that disk, or a majority has to know that it is older. */
+import { layouts } from '../../../src/simulation/explorer/layouts';
+import { parseHistory } from '../../../src/simulation/history/parse-history';
+import { playHistory } from '../../../src/simulation/history/play-history';
+
+/** The check of outages does not allow for `suspend-io`. */
+const settingsOf = (layout: string): string[] =>
+  (layouts.get(layout) ?? []).filter((line) => line !== 'promise availability');
+const failureOf = (layout: string, ...steps: string[]): string | undefined =>
+  playHistory(parseHistory([...settingsOf(layout), ...steps].join('; ')));
+
+test("a diskless Primary's flush waits for the cluster if a second disk fails to store the new current UUID", () => {
+  const load = 'load seed=827 burst=16 think=100 flushes=0.03 reads=0.4';
+  const lags = 'lag b a 45 data,; lag b d 6,; lag d c 50 data,';
+  const faults = 'wait, 2.4 ms; refuse-writes c, 2.3 ms; pull a';
+  expect(failureOf('three-disks-client-linstor', load, lags, faults)).toBeUndefined();
+});
+
+describe.each(['tiebreaker', 'three-disks'])('%s', (layout) => {
+  test.each([8, 9, 10])(
+    'a peer that lost its cache under a suspended Primary is resynced before the flush (resumed at change %i)',
+    (change) => {
+      const steps = `write,; suspend-io a,; power-off b; up b, until change ${change}; resume-io a`;
+      expect(failureOf(layout, steps)).toBeUndefined();
+    },
+  );
+});
+
+test('the same holds if the Primary is suspended because another volume has no data', () => {
+  const load = 'volumes 2; load seed=407 writers=8 burst=6 flushes=0.15 reads=0.4 scatter=0.3';
+  const steps =
+    'lag b c 110 data,; throttle 40, 1 ms; kill a; fail b volume 1; power-off c; up c; up a; busy, until disk-operation 26; mend b,; slow-disk b 35,; up b, until completion 3; power-off b';
+  expect(failureOf('two-disks-client-linstor', load, steps)).toBeUndefined();
+});
