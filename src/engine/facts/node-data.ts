@@ -28,6 +28,9 @@ export type NodeData =
 export const hasOwnData = ({ now, backing }: Device): boolean =>
   now.disk === DiskState.UpToDate && backing !== undefined;
 
+export const isOwnDiskAbsent = ({ now, options }: Device): boolean =>
+  now.disk < DiskState.Inconsistent && !options.intentionalDiskless;
+
 /** A connection says nothing about a disk that is detached. */
 export const isDiskAbsent = ({ repl, pdsk }: PeerDeviceState): boolean =>
   repl === ReplicationState.Off || isDetached(pdsk);

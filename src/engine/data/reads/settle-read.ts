@@ -6,7 +6,7 @@
 import { DiskState, Role } from '../../../control/contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../../wire/uuids110';
 import { hasPrimaryPeer, peerSays } from '../../facts/derived';
-import { hasOwnData, servesData } from '../../facts/node-data';
+import { hasOwnData, isOwnDiskAbsent, servesData } from '../../facts/node-data';
 import { hasLostWrites } from '../../facts/unflushed-writes';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { hasBitsIn, outOfSyncBits } from '../../model/meta-data';
@@ -27,12 +27,15 @@ const isSolePrimary = ({ resource: { isPrimary, usesQuorum, connections } }: Dev
   usesQuorum &&
   connections.every((peer) => peer.now.peerRole !== Role.Primary && peer.options.protocol === 'C');
 
-/** An absent disk may have our current UUID, but different last writes. Or only the commit after the UUID can show that it is Outdated. */
+/**
+ * An absent disk, ours or a peer's, may have our current UUID but different last writes. Or only the commit after the UUID can show that it
+ * is Outdated.
+ */
 export const readNeedsUuid = (device: Device): boolean =>
   device.newUuid.isNeeded &&
   device.hasData &&
   isSolePrimary(device) &&
-  (device.peerDevices.some(mayHaveOtherWrites) || reliesOnForwardedCommit(device));
+  (isOwnDiskAbsent(device) || device.peerDevices.some(mayHaveOtherWrites) || reliesOnForwardedCommit(device));
 
 const mayHaveOtherWrites = (peer: PeerDevice): boolean =>
   wantsBitmap(peer) &&
