@@ -606,7 +606,7 @@ test.each([
   ],
   [
     'three-disks-linstor',
-    'kill c; idle; detach a; slow-disk c 20,; up c, until c: -> SyncTarget; wait, 1 ms; lag b a 300 data,; attach a, until c: resync-finished; wait, 80 ms; power-off b,; lag b a 0.2,; busy; wait; expect a replication c Established; expect a disk UpToDate',
+    'kill c; idle; detach a, 100 ms; slow-disk c 20,; up c, until c: -> SyncTarget; wait, 1 ms; lag b a 300 data,; attach a, until c: resync-finished; wait, 80 ms; power-off b,; lag b a 0.2,; busy; wait; expect a replication c Established; expect a disk UpToDate',
   ],
   [
     'two-disks-client-linstor',
