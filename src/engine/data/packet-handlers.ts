@@ -51,7 +51,13 @@ import { verifyResult, verifySourceOf } from './verify/verify-run';
 import { type VerifyResult } from './verify/verify-tally';
 import { flushAcked, flushForwarded, flushRequested } from './writes/flush-requests';
 import { barrierAcked, peerAnswered, type PeerVerdict, stableConfirmed } from './writes/peer-verdicts';
-import { peerAckArrived, receiveBarrier, receiveDagtag, receiveWrite } from './writes/receive-writes';
+import {
+  peerAckArrived,
+  receiveBarrier,
+  receiveDagtag,
+  receiveWrite,
+  reconcileLateBits,
+} from './writes/receive-writes';
 import { noteWriteWithoutUs } from '../send/transfer-log';
 
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
@@ -283,6 +289,7 @@ export const dataVolumeHandlers: ReadonlyMap<PacketName, VolumeHandler> = new Ma
   onVolume('P_OUT_OF_SYNC', (peerDevice, { sector, size }) => {
     noteWriteWithoutUs(peerDevice, sector, size / 512);
     setBitsByPeer(peerDevice, sector, size / 512);
+    reconcileLateBits(peerDevice.device);
   }),
   onVolume('P_SCRUB_NOTE', ({ resource, device, session }, { note }) => {
     session.scrubNotes++;

@@ -1286,3 +1286,10 @@ test.each([
   const history = [...(layouts.get(layout) ?? []), 'fencing resource-only', steps, 'expect a role Primary'];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a P_OUT_OF_SYNC that arrives after the end of the resync starts another', () => {
+  const steps =
+    'load seed=128 scatter=0.3; lag b a 240 data,; throttle 1; down a, 28 ms; crash c; up a; crash b';
+  const history = [...(layouts.get('three-disks-io-error') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});

@@ -12,7 +12,7 @@ import { writableBacking } from '../../facts/may-write';
 import { APP_WRITES } from '../../model/interval-set';
 import { type PeerWrite, type ReceiveEpoch } from '../../model/io-state';
 import { outOfSyncBits } from '../../model/meta-data';
-import { type Connection, type PeerDevice } from '../../model/objects';
+import { type Connection, type Device, type PeerDevice } from '../../model/objects';
 import {
   type HandlerResult,
   handleWhen,
@@ -151,6 +151,11 @@ export function receiveBarrier(connection: Connection, barrier: number): void {
 const differsFromGoodDisk = (peer: PeerDevice): boolean =>
   actsAsEstablished(peer.now.repl) && peer.now.pdsk >= DiskState.Outdated && outOfSyncBits(peer) > 0;
 
+/** Bits that a peer ack, a full activity log or a late P_OUT_OF_SYNC has set cause no state change that would start their resync. */
+export function reconcileLateBits(device: Device): void {
+  if (device.peerDevices.some(differsFromGoodDisk)) reconcile(device);
+}
+
 /** P_PEER_ACK: `mask` names the nodes that have all writes up to `dagtag`. False: there is no such write. */
 export function peerAckArrived(connection: Connection, mask: number, dagtag: number): boolean {
   const { io } = connection;
@@ -160,9 +165,7 @@ export function peerAckArrived(connection: Connection, mask: number, dagtag: num
     noteRecentWrite(write.peerDevice.device, connection.peerNodeId, write, mask);
     write.applyPeerAck(mask);
   }
-  // Bits set by this peer ack, or earlier by a full activity log, cause no state change that would start their resync.
-  for (const device of connection.resource.devices)
-    if (device.peerDevices.some(differsFromGoodDisk)) reconcile(device);
+  for (const device of connection.resource.devices) reconcileLateBits(device);
   return true;
 }
 
