@@ -8,6 +8,7 @@ import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';
 import { isBlocked, writableBacking } from '../../facts/may-write';
+import { isOwnDiskAbsent } from '../../facts/node-data';
 import { awaitsLossOfDisk, hasLostWrites } from '../../facts/unflushed-writes';
 import { type OpenedBy, type WaitingFlush } from '../../model/io-state';
 import { type Device, type Resource, wantsBitmap } from '../../model/objects';
@@ -131,8 +132,9 @@ export class AppFlush implements WaitingFlush, Task {
  * Under quorum an absent disk counts as lacking, as it does for a write. It may have had the last writes of an earlier Primary only in its
  * cache; or it lacks ours, and the peer that was to make a majority for the new current UUID has left before it stored that.
  */
-function absentVoters({ resource, backing, options, peerDevices }: Device): number {
+function absentVoters(device: Device): number {
+  const { resource, peerDevices } = device;
   if (!resource.usesQuorum) return 0;
-  const own = backing === undefined && !options.intentionalDiskless ? bitOf(resource.nodeId) : 0;
+  const own = isOwnDiskAbsent(device) ? bitOf(resource.nodeId) : 0;
   return own | bitsOf(peerDevices.filter(wantsBitmap).filter(({ now }) => now.pdsk !== DiskState.UpToDate));
 }
