@@ -19,6 +19,7 @@ const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw', 
   'unthrottle',
   'connect',
   'resume-sync',
+  'resume-io',
 );
 
 export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
@@ -74,6 +75,7 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
         [...peers].map((peer) => stepOf(verb, node, peer)),
       ),
     ),
+    ...stepsFor('resume-io', nodes, ({ awaitsResumeIo }) => awaitsResumeIo),
     ...stepsFor('add', nodes, canBeAdded),
     ...(cluster.manager.isStopped ? [stepOf('start-service')] : []),
     ...(cluster.isIdle ? [stepOf('busy')] : []),

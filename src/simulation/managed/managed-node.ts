@@ -20,6 +20,8 @@ export class ManagedNode extends Node {
   absence: 'detached' | 'removed' | undefined;
   /** The peers that the operator has disconnected, or whose resync it has paused, by the command that undoes that. */
   readonly toUndo = { connect: new Set<ManagedNode>(), 'resume-sync': new Set<ManagedNode>() };
+  /** The operator has run `suspend-io`, and not yet `resume-io`. */
+  awaitsResumeIo = false;
   /** It was invalidated or is new, and the cluster has not been healthy since. */
   needsFullSync = false;
   /** Its daemon, its disk or one of its links was gone, and the cluster has not been healthy since. */

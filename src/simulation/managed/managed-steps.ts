@@ -5,6 +5,7 @@ import { isDone } from '../cluster/node';
 import {
   connectRequest,
   detachRequest,
+  deviceRequest,
   disconnectRequest,
   downRequest,
   peerDeviceRequest,
@@ -122,6 +123,15 @@ export const managedSteps: Steps<ManagedCluster> = {
     connect: undoBy('connect', connectRequest),
     'pause-sync': askUntil('resume-sync', (peer) => peerDeviceRequest('pause-sync', peer)),
     'resume-sync': undoBy('resume-sync', (peer) => peerDeviceRequest('resume-sync', peer)),
+    'suspend-io': (node) => {
+      if (!node.isPrimary || !node.isIdle) return false;
+      node.awaitsResumeIo = true;
+      return node.ask(deviceRequest('suspend-io'));
+    },
+    'resume-io': (node) => {
+      node.awaitsResumeIo = false;
+      askWhenIdle(node, () => [deviceRequest('resume-io')]);
+    },
     'del-peer': (node, args) =>
       node.canCrash && node.ask({ command: 'del-peer', ...toPeer(args.host()), force: false }),
     'forget-peer': (node, args) =>

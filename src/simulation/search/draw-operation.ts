@@ -16,6 +16,7 @@ export const OPERATIONS = [...LEAVING, ...LEAVING, ...ON_PEERS].concat([
   'resize',
   'resize-clean',
   'remove',
+  'suspend-io',
 ]);
 
 export function allOperations(cluster: ManagedCluster): string[] {
@@ -23,6 +24,7 @@ export function allOperations(cluster: ManagedCluster): string[] {
   return [
     ...possibleOperations(cluster).map(printStep),
     ...idle.filter(({ diskIsUpToDate }) => diskIsUpToDate).map(({ letter }) => `resize ${letter}`),
+    ...idle.filter(({ isPrimary }) => isPrimary).map(({ letter }) => `suspend-io ${letter}`),
     ...idle.filter(canReplaceDisk).map(({ letter }) => `replace ${letter}`),
     ...ON_PEERS.flatMap((verb) =>
       idle.flatMap((node) => node.peers.map((peer) => `${verb} ${node.letter} ${peer.letter}`)),
