@@ -43,8 +43,8 @@ export interface ResourceRecord {
   readonly leftDisks?: readonly number[];
   /** The peers' disks (node id/volume) that were attached anew while an earlier daemon tried to resume from this record. */
   readonly attachedAnew?: readonly string[];
-  /** An earlier daemon voted on a peer's promotion, and got neither commit nor abort. */
-  readonly missedPromotion?: boolean;
+  /** Why an earlier daemon that tried to resume from this record found that the data may have changed. */
+  readonly doubt?: string;
 }
 
 function diskRecords({ dataDisk, metaDisk, metaIndex, layout }: BackingDevice): DiskRecord[] {

@@ -85,11 +85,11 @@ export class Resumption {
   }
   /** What the next daemon resumes from, if this one crashes first. */
   get recordForCrash(): ResourceRecord {
-    const { attachedAnew, mayHaveAgreedToPromotion: missedPromotion } = this.data;
+    const { attachedAnew, doubtAfterCrash: doubt } = this.data;
     const resource = this.stage.kind === 'setting-up' ? undefined : this.resource;
     const voting = resource && { votes: votesOf(resource), leftDisks: nodesIn(resource.leftDisks) };
     const record = this.after === 'crash' ? withFailedDisks(this.record, this.data.failed) : this.record;
-    return { ...record, ...voting, attachedAnew: [...attachedAnew], missedPromotion };
+    return { ...record, ...voting, attachedAnew: [...attachedAnew], ...(doubt && { doubt }) };
   }
   private get wasPrimary(): boolean {
     return this.record.snapshot.info.role === Role.Primary;

@@ -1,6 +1,6 @@
 /**
  * Checks that a resource still has exactly the data that its users last saw under the previous daemon. `look` is called for every state
- * from the attach on; the first doubt is final.
+ * from the attach on; the first doubt is final, also across further crashes.
  */
 import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot';
 import { ConnectionState, DiskState, Role } from '../../control/contract/states';
@@ -44,6 +44,8 @@ const exposesPeersData = ({ peerDevices, exposedUuid }: Device): boolean =>
 const upToDateIn = ({ snapshot }: ResourceRecord): DeviceSnapshot[] =>
   snapshot.devices.filter(({ info }) => info.disk === DiskState.UpToDate);
 
+const MISSED_PROMOTION = 'a peer may have been promoted meanwhile';
+
 const diskKey = ({ peerNodeId, device }: PeerDevice): string => `${peerNodeId}/${device.vnr}`;
 
 /** A disk right after its attach. */
@@ -71,6 +73,7 @@ export class SameData {
   private onOwnDisk: readonly DeviceSnapshot[];
 
   constructor(private readonly before: ResourceRecord) {
+    this.doubt = before.doubt;
     this.onOwnDisk = upToDateIn(before);
     const detached = before.snapshot.connections.flatMap(({ peerNodeId, peerDevices }) =>
       peerDevices.filter(({ info }) => isDetached(info.disk)).map(({ volume }) => `${peerNodeId}/${volume}`),
@@ -79,13 +82,16 @@ export class SameData {
   }
 
   private get hasMissedPromotion(): boolean {
-    const missed = this.seen?.twopc.missedPromotions ?? 0;
-    return this.before.missedPromotion === true || missed > this.missedPromotions;
+    return (this.seen?.twopc.missedPromotions ?? 0) > this.missedPromotions;
   }
-  /** A peer that was promoted with our vote creates no new current UUID, so the next daemon could not tell. */
-  get mayHaveAgreedToPromotion(): boolean {
+  /**
+   * The next daemon could not find this doubt again: a peer that was promoted with our vote creates no new current UUID, and one that it
+   * does create looks like our own.
+   */
+  get doubtAfterCrash(): string | undefined {
     const remote = this.seen?.twopc.remote;
-    return this.hasMissedPromotion || (remote !== undefined && isFarPromotion(remote));
+    const mayHaveAgreed = this.hasMissedPromotion || (remote !== undefined && isFarPromotion(remote));
+    return this.doubt ?? (mayHaveAgreed ? MISSED_PROMOTION : undefined);
   }
   get hasLostDisk(): boolean {
     return this.onOwnDisk.length < upToDateIn(this.before).length;
@@ -127,7 +133,7 @@ export class SameData {
     if (resource === undefined) return;
     if (this.seen === undefined) this.missedPromotions = resource.twopc.missedPromotions;
     this.seen = resource;
-    if (this.hasMissedPromotion) this.giveUp('a peer may have been promoted meanwhile');
+    if (this.hasMissedPromotion) this.giveUp(MISSED_PROMOTION);
     for (const peer of resource.connections) {
       if (peer.now.peerRole === Role.Primary) this.giveUp(`${peer.name} was promoted meanwhile`);
       if (hasDiverged(peer)) this.giveUp('a peer has different data');

@@ -69,7 +69,8 @@ export class Availability {
 
   settled(): void {
     const primary = this.support?.primary;
-    if (primary?.application.isServing === false && !primary.awaitsResumeIo) this.check(primary, 'does not serve');
+    if (primary?.application.isServing === false && !primary.awaitsResumeIo)
+      this.check(primary, 'does not serve');
     const server = this.cluster.nodes.find(({ application }) => application.isServing);
     for (const gone of [this.left, this.lost])
       for (const node of gone) if (node === server || server?.seesInSync(node)) gone.delete(node);

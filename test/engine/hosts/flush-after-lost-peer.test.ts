@@ -3,11 +3,8 @@ import { layouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 
-/** The check of outages does not allow for `suspend-io`. */
-const settingsOf = (layout: string): string[] =>
-  (layouts.get(layout) ?? []).filter((line) => line !== 'promise availability');
 const failureOf = (layout: string, ...steps: string[]): string | undefined =>
-  playHistory(parseHistory([...settingsOf(layout), ...steps].join('; ')));
+  playHistory(parseHistory([...(layouts.get(layout) ?? []), ...steps].join('; ')));
 
 test("a diskless Primary's flush waits for the cluster if a second disk fails to store the new current UUID", () => {
   const load = 'load seed=827 burst=16 think=100 flushes=0.03 reads=0.4';
