@@ -51,7 +51,7 @@ function mayBeItsOnlyDisk({ resource, now, peerDevices }: Device, far: NodeMask)
   const { remote, preparedAmong } = resource.twopc;
   if (remote && hasNode(far & ~preparedAmong, remote.packet.initiatorNodeId)) return false;
   return peerDevices.every(({ now: { pdsk }, connection, peerNodeId }) =>
-    hasNode(far, peerNodeId) ? connection.lastPeerRole === Role.Primary : pdsk !== DiskState.UpToDate,
+    hasNode(far, peerNodeId) ? connection.lastPeerRole === Role.Primary : pdsk < DiskState.Consistent,
   );
 }
 

@@ -6,7 +6,7 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { awaitsPrecedence } from '../facts/far-primaries';
 import { computeQuorum } from '../facts/quorum-view';
-import { type Device, type PeerDevice } from '../model/objects';
+import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode } from '../node-mask';
@@ -15,14 +15,16 @@ import { askCluster } from '../twopc/ask-cluster';
 const lacksMajority = (device: Device): boolean =>
   device.resource.usesQuorum &&
   device.now.haveQuorum &&
-  (!computeQuorum(committedDevice(device), 'new').byUpToDateDisks ||
-    device.peerDevices.some(isOutdatedFromAfar));
+  (!computeQuorum(committedDevice(device), 'new').byUpToDateDisks || device.peerDevices.some(isFarDisk));
 
-/** An absent peer that we count as Outdated because of a commit that other nodes forward to it, and that may not have arrived. */
-const isOutdatedFromAfar = ({ now, resource, peerNodeId }: PeerDevice): boolean =>
-  now.repl === ReplicationState.Off &&
-  now.pdsk === DiskState.Outdated &&
-  hasNode(resource.members, peerNodeId);
+/**
+ * An absent disk that other nodes reach. If we count it as Outdated, the commit that they forward to it may not have arrived. Otherwise it
+ * may have become UpToDate while we were cut off, unless we are only now asking about its loss.
+ */
+const isFarDisk = (peer: PeerDevice): boolean =>
+  peer.now.repl === ReplicationState.Off &&
+  hasNode(peer.resource.members, peer.peerNodeId) &&
+  (peer.now.pdsk === DiskState.Outdated || (wantsBitmap(peer) && !peer.resource.twopc.asksAboutLostPeer));
 
 /** A lost peer stays UpToDate if it sees no other good disk (state/sanitize.ts). It may not have heard that the resyncs have ended. */
 const mayLeaveUpToDateDisk = ({ resource, now, known }: Device): boolean =>
