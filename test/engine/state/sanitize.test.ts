@@ -195,10 +195,10 @@ describe('sanitize', () => {
     expect([device.now.haveQuorum, device.primaryLostQuorum]).toEqual([false, false]);
   });
 
-  test('regaining quorum with a generation owed rotates before it resumes', () => {
-    const world = new World();
+  /** A Primary that needs a new UUID regains quorum through bob, which then stores that UUID. carol stays absent. */
+  function regainQuorum(world: World, members: bigint): Resource {
     const resource = three(world, DiskState.UpToDate, { resource: { quorum: 'majority' } });
-    resource.members = 7n;
+    resource.members = members;
     const device = firstDevice(resource);
     resource.now.role = resource.next.role = Role.Primary;
     resource.now.suspQuorum = resource.next.suspQuorum = true;
@@ -214,17 +214,28 @@ describe('sanitize', () => {
     });
     expect(resource.now.suspUuid).toBe(true);
     world.settle();
-    // The peer that follows has not said yet that it has stored the generation.
+    // bob has not said yet that it has stored the UUID.
     expect([resource.now.suspUuid, device.newUuid.isNeeded]).toEqual([true, true]);
     const { uuids } = peerDeviceNamed(resource, 'bob');
     if (uuids) uuids.currentUuid = device.backing?.superblock.currentUuid ?? 0n;
     wakeStateWaiters(resource);
     world.settle();
-    expect([resource.now.suspUuid, device.newUuid.isNeeded]).toEqual([false, false]);
+    return resource;
+  }
+
+  test('a Primary that regains quorum creates the UUID that it needs before it resumes', () => {
+    const world = new World();
+    const resource = regainQuorum(world, 0b011n);
+    expect([resource.now.suspUuid, firstDevice(resource).newUuid.isNeeded]).toEqual([false, false]);
     expect(world.log.filter((line) => line.includes('susp-io'))).toEqual([
       'drbd r0: susp-io( quorum -> uuid ) [connected]',
       'drbd r0: susp-io( uuid -> no ) [susp-uuid]',
     ]);
+  });
+
+  test('it also waits for a two-phase commit while other nodes reach an absent disk', () => {
+    const resource = regainQuorum(new World(), 0b111n);
+    expect([resource.now.suspUuid, resource.twopc.asksAboutLostPeer]).toEqual([true, true]);
   });
 
   test('a Primary that loses all data suspends if told so', () => {
