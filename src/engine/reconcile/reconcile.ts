@@ -11,6 +11,7 @@ import { noteResyncRefused } from '../out-of-sync/peer-data';
 import { type TimerHandle } from '../ports';
 import { announceClearedSlots, sendBehindUuids, sendUuids } from '../send/announce';
 import { agreeOnResync } from '../twopc/agree-on-resync';
+import { announceExposedUuid } from '../uuid/unused-uuids';
 import { type DueResync, dueResyncs } from './due-resyncs';
 import { raiseNewestData } from './newest-data';
 
@@ -33,6 +34,7 @@ const isSame = (one: DueResync, other: DueResync): boolean =>
 export function reconcile(device: Device): readonly Waiting[] {
   const { scheduler } = device.resource.host.ports;
   announceClearedSlots(device);
+  announceExposedUuid(device);
   raiseNewestData(device);
   const before = agendas.get(device);
   const now = scheduler.now();

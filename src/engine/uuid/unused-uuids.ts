@@ -12,7 +12,7 @@ import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } 
 import { relationTo, reportsUuid, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hasUnstoredUuid, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
-import { type Device } from '../model/objects';
+import { type Device, type PeerDevice } from '../model/objects';
 import { committedDevice, type DeviceChange } from '../model/state-change';
 import { nodeBit } from '../node-mask';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
@@ -41,12 +41,24 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
   logLine(device, 'info', text);
   setExposedUuid(device, uuid);
   device.known.exposedUuidPredecessors = chainOf(device).slice(0, -1 - skippedUuids(device).length);
-  // A peer that still remembers the unused UUID as ours would never become UpToDate again.
-  for (const peer of establishedPeers(device))
-    if (peer.reportedDisk !== DiskState.UpToDate)
-      sendCurrentUuid(peer, device.exposedUuid, nodeBit(peer.peerNodeId));
+  establishedPeers(device).forEach(tellUnlessUpToDate);
   device.newUuid.need();
   device.resource.host.actions.restartAllWrites(device.resource);
+}
+
+/** A peer that takes another UUID for ours would never become UpToDate again. One that is UpToDate is told with our next new UUID. */
+function tellUnlessUpToDate(peer: PeerDevice): void {
+  if (peer.reportedDisk !== DiskState.UpToDate)
+    sendCurrentUuid(peer, peer.device.exposedUuid, nodeBit(peer.peerNodeId));
+}
+
+/** A peer may cease to be UpToDate before that new UUID, or a resync may make it needless. */
+export function announceExposedUuid(device: Device): void {
+  if (!device.resource.isPrimary || device.backing !== undefined) return;
+  for (const peer of establishedPeers(device)) {
+    const told = peer.announced.currentUuid;
+    if (told !== 0n && !sameUuid(told, device.exposedUuid)) tellUnlessUpToDate(peer);
+  }
 }
 
 /** A demoted node returns to the UUID of its last completed write: other nodes recognize every successor of that one as newer. */
