@@ -88,7 +88,9 @@ export function receiveRole(connection: Connection, packet: PacketOf<'P_STATE'>)
 }
 
 export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>): HandlerResult {
-  const { connection } = peerDevice;
+  const { connection, session } = peerDevice;
+  // Nothing comes between the pieces of a bitmap. One that is incomplete now was sent before our device grew, for an aborted exchange.
+  session.peerBitmap.endTransfer();
   const connecting = connection.now.cstate < ConnectionState.Connected;
   const announced = parseState(connection, packet.state);
   if (connecting && !peerDevice.inHandshake) {
@@ -114,7 +116,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
       return reconnectBecause(peerDevice, 'Peer attaches our data under an earlier UUID', 'info');
     if (isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   }
-  peerDevice.session.peerQuorate = announced.quorum;
+  session.peerQuorate = announced.quorum;
   noteDiskSeen(peerDevice, state.disk);
   if (connecting) {
     if (announced.role === Role.Primary && announced.disk === DiskState.Diskless)
