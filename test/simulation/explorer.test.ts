@@ -3,6 +3,7 @@ import { layouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory, printStep } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
 import { layoutOf } from '../../src/simulation/cluster/layout';
+import { deviceRequest } from '../../src/simulation/cluster/requests';
 import { playStep, withCluster } from '../../src/simulation/managed/play-managed';
 
 const exploreOneFault = (settings: string): ReturnType<typeof explore> =>
@@ -57,9 +58,15 @@ test.each([
 
 test('an outage breaks the promise of availability only while a majority is well', () => {
   expect(play('three-disks-io-error', 'kill b; kill c')).toBeUndefined();
-  expect(play('three-disks-io-error', 'kill b; suspend-io a; resume-io a')).toMatch(
-    /a does not serve although/,
-  );
+  expect(play('three-disks-io-error', 'kill b; suspend-io a; resume-io a')).toBeUndefined();
+
+  // a's I/O stops, and no operator has asked for that.
+  const { settings } = parseHistory(layouts.get('three-disks-io-error')?.join('; ') ?? '');
+  const cluster = withCluster({ ...layoutOf(settings), promisesAvailability: true }, (one) => {
+    one.nodes[0]?.ask(deviceRequest('suspend-io'));
+    for (const step of parseHistory('kill b').steps) playStep(one, step);
+  });
+  expect(cluster.findings.map(({ text }) => text).join()).toMatch(/a does not serve although/);
 });
 
 test('a write that fewer disks have than the options ask for is found', () => {
