@@ -71,7 +71,7 @@ export function renameResource(resource: Resource, request: RenameResource, answ
 export function setRoleRequest(resource: Resource, request: SetRole, answer: Answer): void {
   const { force, command } = request;
   const role = command === 'primary' ? Role.Primary : Role.Secondary;
-  noteWhyPrimary(resource, role === Role.Primary ? 'command' : 'openers');
+  if (role === Role.Primary) noteWhyPrimary(resource, 'command');
   setRole(resource, role, { force, tag: command, awaitsPeers: !force }, (code, infoTexts) => {
     if (!resource.isPrimary) noteWhyPrimary(resource, 'openers');
     if (isSuccess(code)) return answer({ code, infoTexts: [] });

@@ -168,10 +168,9 @@ export class Resumption {
     const { resource, host, name } = this;
     const staysPrimary = !this.hasPromoted || (!hasFailed && this.record.explicitPrimary);
     if (resource === undefined || staysPrimary) return done();
-    const demote = requestStep(host, { command: 'secondary', resource: name, force: false });
-    if (hasFailed || !resource.devices.some(isOpenForWriting)) return runSteps(host, [demote], done);
     noteWhyPrimary(resource, 'openers');
-    done();
+    if (!hasFailed && resource.devices.some(isOpenForWriting)) return done();
+    runSteps(host, [requestStep(host, { command: 'secondary', resource: name, force: false })], done);
   }
 
   private look(): void {
