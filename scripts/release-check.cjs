@@ -81,6 +81,8 @@ function main() {
   if (values.scenarios) process.env.UDRBD_SCENARIOS = given(values.scenarios);
   if (values.harness)
     process.env.UDRBD_HARNESS = values.harness.includes('/') ? given(values.harness) : values.harness;
+  if (values.page && positionals.length > 0)
+    throw new Error('--page runs no step. Leave out one or the other');
   const failed = (values.page ? [] : chosenSteps(positionals)).filter((name) => {
     console.log(`== release check, ${name}: ${suites[name].what}`);
     return !values['dry-run'] && !passes(name);

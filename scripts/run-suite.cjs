@@ -69,9 +69,9 @@ function attempt(work) {
 }
 
 async function main([name, ...given]) {
-  if (name === undefined || name === '--lane') {
+  if ([undefined, '--help', '--lane'].includes(name)) {
     for (const [key, { what, ci, nice = 0 }] of Object.entries(suites))
-      if (name === undefined) console.log(`${key.padEnd(28)} ${what}`);
+      if (name !== '--lane') console.log(`${key.padEnd(28)} ${what}`);
       else if (ci === given[0]) console.log(`${key}@${nice}`);
     return 0;
   }
