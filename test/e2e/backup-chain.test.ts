@@ -212,6 +212,9 @@ withQemu(
       /No point is given up[^]*A restore of r0\/0 on beta has not finished[^]*DAMAGED/,
       '--keep 1',
     );
+    const advice = /is of no use: it was taken while a restore[^]*latest good \w+ is chain.000001/;
+    await fails('alpha', 'udrbd restore --yes r0/0 chain', advice);
+    await fails('beta', 'udrbd backup --check chain', advice);
     await succeeds('alpha', 'udrbd restore --yes r0/0 chain/000001*json', /an unfinished restore\) with/);
     await point('again', /Merged the 2 oldest points.*\n.* is complete\.$/m, '--keep 1');
   },

@@ -6,7 +6,7 @@ import { type Description } from '../../src/udrbd/backup/description';
 import { withPrograms } from '../programs';
 import { until } from '../until';
 import { exportedBy } from './alerts';
-import { fails, fill, folder, image, lab, MiB, Script, succeeds } from './backup-lab';
+import { BLOCK, fails, fill, folder, image, lab, MiB, Script, succeeds } from './backup-lab';
 
 beforeAll(() => void (process.env.UDRBD_METRICS = 'socket'));
 afterAll(() => void delete process.env.UDRBD_METRICS);
@@ -64,6 +64,60 @@ test('an archive carries all volumes through a pipe, and is checked at its end',
   );
   await fails('alpha', 'cat archive | udrbd restore --dry-run r0 -', /0.img in standard input is damaged/);
   await fails('alpha', 'cp unpacked/{1,2}.img && udrbd restore --yes r0 unpacked', /2.img would be left out/);
+});
+
+test.each([
+  ['between two sectors', 3 * MiB],
+  ['in a sector', 3_000_001],
+])('--unchecked restores what is left of an archive or an image that is cut off %s', async (_, length) => {
+  await fill(3, 4);
+  await succeeds('beta', 'udrbd backup r0/0 - --archive > archive && udrbd backup r0/0 file');
+  await succeeds('beta', `truncate -s ${length} archive file`);
+  for (const given of ['archive', '- < <(cat archive)', 'file']) {
+    await fill(5, 4);
+    await succeeds(
+      'alpha',
+      `udrbd restore --yes --unchecked r0/0 ${given}`,
+      /is restored. Note: .*is cut off/,
+    );
+    const blocks = lab.onDisk('alpha', 1024);
+    expect([blocks[0], blocks[720], blocks[1023]]).toEqual([3, 3, 5]);
+  }
+});
+
+test('--unchecked writes nothing if a volume is missing behind the first damage', async () => {
+  await fill(3, 3);
+  await succeeds('beta', 'udrbd backup r0 - --archive > archive && udrbd backup r0 folder');
+  await succeeds('beta', 'truncate -s 3M archive folder/0.img && rm folder/1.img');
+  await fill(5, 3);
+  for (const option of ['--dry-run', '--yes']) {
+    await fails('alpha', `udrbd restore ${option} --unchecked r0 archive`, /not a whole archive$/m);
+    await fails('alpha', `udrbd restore ${option} --unchecked r0 folder`, /1.img is missing$/m);
+  }
+  expect(lab.onDisk('alpha', 1)).toEqual([5]);
+});
+
+test.each([
+  ['data', 1.5],
+  ['zeros', 3.5],
+])('a restore fails if another program has written over its %s meanwhile', async (_, mebibytes) => {
+  const contents = [Buffer.alloc(3 * MiB, 8), Buffer.alloc(MiB), Buffer.alloc(2 * MiB, 8)];
+  fs.writeFileSync(path.join(folder, 'file'), Buffer.concat(contents));
+  await fill(5, 6);
+  const script = '{ head -c 5M file; read _; tail -c 1M file; } | udrbd restore --yes r0/0 -';
+  const restore = new Script('alpha', script);
+  await until('five pieces are written', () => {
+    const blocks = lab.onDisk('alpha', (5 * MiB) / BLOCK);
+    return !blocks.includes(5);
+  });
+  await lab.fill('alpha', (mebibytes * MiB) / BLOCK, 7);
+  restore.child.stdin?.end('\n');
+  await restore.ends(1, /restore FAILED: r0\/0 does not give back what was written/);
+  expect(lab.onDisk('alpha', 1)).toEqual([0]);
+
+  await succeeds('beta', 'udrbd backup r0/0 half', /Repeat the restore/);
+  await fails('beta', 'udrbd backup --check half', /half is of no use/);
+  await fails('alpha', 'udrbd restore --yes r0/0 half', /half is of no use.*--unchecked/);
 });
 
 test('a command that leaves the last bytes in the pipe has made no backup', async () => {

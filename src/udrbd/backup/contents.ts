@@ -5,7 +5,7 @@ import path from 'node:path';
 import { dataExtent, HEAD_BYTES, hasText } from '../../metadata/data-extent';
 import { ask } from '../join/programs';
 import { ZEROS } from './pieces';
-import { isUnfinishedRestore } from './unfinished-restore';
+import { isUnfinishedRestore, UNFINISHED_RESTORE } from './unfinished-restore';
 
 export interface Contents {
   /** For people: `ext4 LABEL=data`. */
@@ -93,7 +93,7 @@ function probe(head: Uint8Array, size: number): (tag: string) => string | undefi
 /** `bytes`: a piece at most. */
 export function contentsOf(bytes: Uint8Array): Contents {
   if (ZEROS.compare(bytes, 0, bytes.length, 0, bytes.length) === 0) return { text: 'no signature' };
-  if (isUnfinishedRestore(bytes)) return { text: 'an unfinished restore' };
+  if (isUnfinishedRestore(bytes)) return { text: UNFINISHED_RESTORE };
   const head = Buffer.concat([bytes], Math.max(HEAD_BYTES, bytes.length));
   const table = gpt(head);
   const tag = probe(head, table?.needs ?? 0);

@@ -52,7 +52,7 @@ export async function knownDamageOf(subject: Subject, image: ImageFacts): Promis
   const name = `${resource.name}/${volume} on ${host}`;
   return [
     isUnfinishedRestore(await headOf(directory, image)) &&
-      `A restore of ${name} has not finished: the image is partly overwritten, and of no use.`,
+      `A restore of ${name} has not finished: the image is partly overwritten, and of no use. Repeat the restore.`,
     here.length > 0 &&
       `A scrub has found damage in ${name}: ${blocksIn(here)} of its blocks, the first at byte ${here[0]?.offset}.`,
     lost[0] !== undefined &&

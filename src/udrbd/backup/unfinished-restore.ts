@@ -13,3 +13,9 @@ export function unfinishedHead(): Buffer {
 }
 
 export const isUnfinishedRestore = (head: Uint8Array): boolean => unfinishedHead().equals(head);
+
+/** The contents of such a volume, as descriptions store them. */
+export const UNFINISHED_RESTORE = 'an unfinished restore';
+
+export const takenDuringRestore = (name: string): string =>
+  `${name} is of no use: it was taken while a restore of the volume had not finished`;

@@ -1,12 +1,13 @@
 /** Reads every point of a chain, and leaves a note at those that cannot be restored. */
 import { SetupError } from '../../setup-error';
 import { NoVerdict } from '../no-verdict';
+import { takenDuringRestore, UNFINISHED_RESTORE } from '../unfinished-restore';
 import { type Chain } from './chain';
 import { problemOf, readChecksum, readLayers, wrongChecksum } from './read-points';
 
 /** `found`: what the files of the points before add up to. */
 async function checkPoint(chain: Chain, point: string, found: Map<string, string>): Promise<void> {
-  const wrong: string[] = [];
+  const problems: string[] = [];
   for (const described of chain.describe(point).volumes) {
     const [file = '', below = ''] = chain.filesOf(point, described.volume);
     const before = found.get(below);
@@ -14,9 +15,10 @@ async function checkPoint(chain: Chain, point: string, found: Map<string, string
       ? readChecksum(file)
       : readLayers([file, below], before));
     found.set(file, checksum);
-    if (size !== described.size || checksum !== described.checksum) wrong.push(file);
+    if (size !== described.size || checksum !== described.checksum) problems.push(wrongChecksum(file));
+    if (described.contents.text === UNFINISHED_RESTORE) problems.push(takenDuringRestore(file));
   }
-  if (wrong[0] !== undefined) throw new SetupError(wrongChecksum(wrong[0]));
+  if (problems[0] !== undefined) throw new SetupError(problems[0]);
 }
 
 /** Resolves with the points that have failed. */

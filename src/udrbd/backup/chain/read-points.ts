@@ -4,7 +4,7 @@ import { Checksum } from '../checksum';
 import { type NbdPipeline } from '../nbd-pipeline';
 import { NoVerdict } from '../no-verdict';
 import { piecesOf, Window } from '../pieces';
-import { Progress } from '../progress';
+import { readRanges } from '../read-ranges';
 import { DEPTH_CONTEXT, ServedImage } from './qcow2';
 
 async function reading<Result>(
@@ -24,20 +24,7 @@ export const readData = (
   end = Infinity,
 ): Promise<number> =>
   reading(file, undefined, async (image) => {
-    const last = Math.min(end, image.size);
-    const [window, progress] = [new Window(), new Progress(file, last - start)];
-    try {
-      for await (const range of image.ranges(start, last))
-        for (const { offset, length } of range.isHole ? [] : piecesOf(range))
-          await window.add(length, async (bytes) => {
-            await image.read(offset, bytes);
-            take(offset, bytes);
-            progress.reach(offset - start);
-          });
-      await window.drain();
-    } finally {
-      progress.end();
-    }
+    await readRanges(image, file, take, start, Math.min(end, image.size));
     return image.size;
   });
 

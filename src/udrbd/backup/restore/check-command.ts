@@ -52,7 +52,10 @@ export async function checkBackup(given: string): Promise<void> {
   const backup = await openBackup(given);
   show(backup);
   if (backup.setAside !== undefined) throw new SetupError(`${backup.setAside}, so the checksum is wrong`);
-  await checkImages(backup, backup.images);
+  await checkImages(
+    backup,
+    backup.images.map((image) => ({ image })),
+  );
   const unknown = backup.images.find(
     ({ described, contents }) => (described ?? contents.needs) === undefined,
   );

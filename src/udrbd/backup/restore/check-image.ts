@@ -5,6 +5,7 @@ import { Checksum } from '../checksum';
 import { type Description } from '../description';
 import { Progress } from '../progress';
 import { SECTOR } from '../subject';
+import { takenDuringRestore, UNFINISHED_RESTORE } from '../unfinished-restore';
 import { type Part } from './image-source';
 import { type StoredBackup, type StoredImage } from './stored-backup';
 
@@ -21,6 +22,7 @@ export interface Reading {
 export function checkForm(image: StoredImage, size: number | undefined): void {
   const { name, described, contents, formatAdvice } = image;
   if (formatAdvice !== undefined) throw new Damaged(`${name} is not a raw image: ${formatAdvice}`);
+  if (contents.text === UNFINISHED_RESTORE) throw new Damaged(takenDuringRestore(name));
   if (size === undefined) return;
   if (size === 0) throw new SetupError(`${name} is empty`);
   if (described !== undefined && size !== described.size) {
@@ -37,7 +39,7 @@ export function checkForm(image: StoredImage, size: number | undefined): void {
 }
 
 /** `ending`: the description at the end of an archive. */
-export function checkReading(image: StoredImage, reading: Reading, ending: Description | undefined): void {
+function checkReading(image: StoredImage, reading: Reading, ending: Description | undefined): void {
   checkForm(image, reading.size);
   if (reading.size !== (image.size ?? reading.size))
     throw new SetupError(`${image.name} has changed meanwhile`);
@@ -46,13 +48,13 @@ export function checkReading(image: StoredImage, reading: Reading, ending: Descr
   if (reading.checksum !== checksum) throw new Damaged(wrongChecksum(image.name));
 }
 
-export async function readWhole(image: StoredImage, take: (part: Part) => unknown): Promise<Reading> {
+export async function readWhole(image: StoredImage, take?: (part: Part) => unknown): Promise<Reading> {
   const [checksum, progress] = [new Checksum(), new Progress(image.name, image.size)];
   let size = 0;
   try {
     for await (const part of image.parts()) {
       if (part.bytes !== undefined) checksum.add(part.offset, part.bytes);
-      await take(part);
+      await take?.(part);
       progress.reach((size = part.offset + part.length));
     }
   } finally {
@@ -61,21 +63,29 @@ export async function readWhole(image: StoredImage, take: (part: Part) => unknow
   return { size, checksum: checksum.text };
 }
 
-/** Reads the images to their ends. `take` sees each part. */
-export async function checkImages(
+/** Runs a check, and may go on in spite of the damage that it finds. */
+type RunCheck = (check: () => unknown) => unknown;
+
+/** `read` reads an image to its end. */
+export async function checkImages<Source extends { readonly image: StoredImage }>(
   { ending }: StoredBackup,
-  images: readonly StoredImage[],
-  take?: (image: StoredImage, part: Part) => void,
+  sources: readonly Source[],
+  read = ({ image }: Source): Promise<Reading> => readWhole(image),
+  run: RunCheck = (check) => check(),
 ): Promise<void> {
   const readings = new Map<StoredImage, Reading>();
-  for (const image of images) checkForm(image, image.size);
-  for (const image of images) {
-    const reading = await readWhole(image, (part) => take?.(image, part));
-    checkForm(image, reading.size);
-    readings.set(image, reading);
+  for (const { image } of sources) await run(() => checkForm(image, image.size));
+  for (const source of sources) {
+    const reading = await read(source);
+    await run(() => checkForm(source.image, reading.size));
+    readings.set(source.image, reading);
   }
-  const last = await ending?.();
-  for (const [image, reading] of readings) checkReading(image, reading, last);
+  await run(async () => {
+    const last = await ending?.().catch((error: unknown) => {
+      throw error instanceof SetupError ? new Damaged(error.message) : error;
+    });
+    for (const [image, reading] of readings) checkReading(image, reading, last);
+  });
 }
 
 /** A sentence on what cannot be checked; undefined if all can. */

@@ -14,9 +14,8 @@ import { originOf } from '../description';
 import { sayingIfInterrupted } from '../interruption';
 import { usersText } from '../mounts';
 import { NoVerdict } from '../no-verdict';
-import { SECTOR, type Subject, subjectOf } from '../subject';
-import { checkForm, checkImages, checkReading, Damaged, limitOfCheck, type Reading } from './check-image';
-import { type Part } from './image-source';
+import { type Subject, subjectOf } from '../subject';
+import { checkForm, checkImages, Damaged, limitOfCheck, type Reading } from './check-image';
 import { lockVolumes } from './lock-volumes';
 import { VolumeRestore } from './restore-volume';
 import { openBackup, type StoredBackup, type StoredImage } from './stored-backup';
@@ -97,6 +96,14 @@ class Checks {
       this.overruled.add(`${error.message}.`);
     }
   }
+  /** Damage that is overruled ends no reading: something may follow that cannot be restored at all. */
+  ofVolumes(
+    backup: StoredBackup,
+    volumes: readonly VolumeRestore[],
+    read: (volume: VolumeRestore) => Promise<Reading>,
+  ): Promise<void> {
+    return checkImages(backup, volumes, read, (check) => this.run(check));
+  }
 }
 
 function warningsOf(
@@ -130,12 +137,8 @@ async function checkFirst(
   volumes: readonly VolumeRestore[],
   checks: Checks,
 ): Promise<void> {
-  const images = volumes.map(({ image }) => image);
-  const check = (image: StoredImage, { offset, length }: Part): void => {
-    if (length % SECTOR === 0) volumes[images.indexOf(image)]?.checkFits(offset + length);
-  };
   try {
-    await checks.run(() => checkImages(backup, images, check));
+    await checks.ofVolumes(backup, volumes, (volume) => volume.readOnly());
   } catch (error) {
     const { chain } = backup;
     if (!(error instanceof SetupError) || error instanceof NoVerdict || chain === undefined) throw error;
@@ -150,30 +153,18 @@ async function checkFirst(
   }
 }
 
-/** Resolves with doubts about the lengths of the images. */
 async function write(
   subject: Subject,
   backup: StoredBackup,
   volumes: readonly VolumeRestore[],
   checks: Checks,
-): Promise<readonly string[]> {
-  const readings = new Map<StoredImage, Reading>();
+): Promise<void> {
   checks.offersUnchecked = false;
   for (const volume of volumes) await volume.clearHead();
-  for (const volume of volumes) {
-    const reading = await volume.writeBody((size) =>
-      checkForm({ ...volume.image, formatAdvice: undefined }, size),
-    );
-    await checks.run(() => checkForm(volume.image, reading.size));
-    readings.set(volume.image, reading);
-  }
-  await checks.run(async () => {
-    const ending = await backup.ending?.();
-    for (const [image, reading] of readings) checkReading(image, reading, ending);
-  });
+  await checks.ofVolumes(backup, volumes, (volume) => volume.writeBody());
+  for (const volume of volumes) await volume.readBack();
   await mustBeFree(subject);
   for (const volume of volumes) await volume.writeHead();
-  return volumes.flatMap((volume) => volume.doubtOfLength(readings.get(volume.image)?.size ?? 0) ?? []);
 }
 
 async function peersBehind({ control, resource, devices }: Subject): Promise<readonly string[]> {
@@ -205,7 +196,8 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
     ({ device, image }) => new VolumeRestore(subject, device, image, notice.onProgress),
   );
   for (const volume of volumes) {
-    await checks.run(() => checkForm(volume.image, volume.image.size));
+    // For a chain, `checkFirst` also names the latest good point.
+    if (backup.chain === undefined) await checks.run(() => checkForm(volume.image, volume.image.size));
     await notice.during(() => volume.prepare());
     await checks.run(() => volume.checkUsable());
   }
@@ -218,7 +210,7 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
     return;
   await mustBeFree(subject);
   const left = `${name} is partly overwritten, and of no use until a restore succeeds.`;
-  const doubts = await sayingIfInterrupted(`the restore was interrupted. ${left}`, () =>
+  await sayingIfInterrupted(`the restore was interrupted. ${left}`, () =>
     notice.during(() => write(subject, backup, volumes, checks)),
   ).catch((error: unknown) => {
     throw error instanceof SetupError
@@ -230,7 +222,7 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
   const limits = [
     ...checks.overruled,
     ...volumes.flatMap(({ image }) => limitOfCheck(image) ?? []),
-    ...doubts,
+    ...volumes.flatMap((volume) => volume.doubtOfLength() ?? []),
   ];
   say(
     1,

@@ -3,12 +3,14 @@ import { socketPath } from '../../../control/channel/run-directory';
 import { type DeviceSnapshot } from '../../../control/contract/snapshot';
 import { SetupError } from '../../setup-error';
 import { roughSize } from '../../sparse-files';
+import { Checksum } from '../checksum';
 import { contentsOf } from '../contents';
 import { NbdPipeline } from '../nbd-pipeline';
 import { PIECE, piecesOf, Window, writeSparsely } from '../pieces';
+import { readRanges } from '../read-ranges';
 import { SECTOR, type Subject } from '../subject';
 import { unfinishedHead } from '../unfinished-restore';
-import { Damaged, type Reading, readWhole } from './check-image';
+import { checkForm, Damaged, type Reading, readWhole } from './check-image';
 import { type Part } from './image-source';
 import { type StoredImage } from './stored-backup';
 
@@ -21,6 +23,7 @@ export class VolumeRestore {
   private sectorSize = SECTOR;
   private present = '';
   private head: Uint8Array = new Uint8Array(0);
+  private written: Reading = { size: 0, checksum: new Checksum().text };
 
   /** `onProgress` is called whenever something has been done. */
   constructor(
@@ -35,7 +38,7 @@ export class VolumeRestore {
 
   /** Looks at the device. Throws if the image does not fit, as far as that can be known now. */
   async prepare(): Promise<void> {
-    const { size, contents } = this.image;
+    const { size, contents, described } = this.image;
     if (size === undefined) this.checkRoom(contents.needs ?? 0, false);
     else this.checkRoom(size, true);
     const present = new Uint8Array(Math.min(PIECE, this.capacity));
@@ -44,7 +47,7 @@ export class VolumeRestore {
       return device.read(0, present);
     });
     this.present = contentsOf(present).text;
-    if (size !== undefined) this.checkSectors(size);
+    if (size !== undefined) this.checkSectors(described?.size ?? size);
   }
   private checkRoom(size: number, isAll: boolean): void {
     if (size <= this.capacity) return;
@@ -59,13 +62,9 @@ export class VolumeRestore {
         `${this.image.name} is not made of the ${this.sectorSize}-byte blocks of ${this.name}`,
       );
   }
-  /** The image has so many bytes, or more. */
-  checkFits(end: number): void {
-    this.checkSectors(end);
-    this.checkRoom(end, false);
-  }
-  /** What the length of an image suggests where nothing can be checked. */
-  doubtOfLength(size: number): string | undefined {
+  /** What the length of the written image suggests where nothing can be checked. */
+  doubtOfLength(): string | undefined {
+    const { size } = this.written;
     const { described, contents } = this.image;
     if (described !== undefined || contents.needs !== undefined || size >= this.capacity) return undefined;
     return `It has ${size} bytes, and ${this.name} has ${this.capacity}: if it is a backup of a volume of this size, it is CUT OFF.`;
@@ -117,27 +116,59 @@ export class VolumeRestore {
       await device.flush();
     });
   }
-  /** All but the first piece. `checkLength` throws if the image cannot end there. */
-  writeBody(checkLength: (size: number) => void): Promise<Reading> {
+  /** Throws if the image does not fit, or cannot end where it does. */
+  private async read(take?: (part: Part) => Promise<void>): Promise<Reading> {
+    const reading = await readWhole(this.image, (part) => {
+      this.checkRoom(part.offset + part.length, false);
+      return take?.(part);
+    });
+    if (this.image.described === undefined && reading.size % this.sectorSize !== 0) {
+      checkForm({ ...this.image, formatAdvice: undefined }, reading.size);
+      this.checkSectors(reading.size);
+    }
+    return reading;
+  }
+  readOnly(): Promise<Reading> {
+    return this.read();
+  }
+  private inWholeSectors(length: number): number {
+    return Math.ceil(length / this.sectorSize) * this.sectorSize;
+  }
+  /** All but the first piece. A sector that is cut off is filled up with zeros. */
+  writeBody(): Promise<Reading> {
     return this.opened(async (device) => {
       const window = new Window();
-      const take = async ({ offset, length, bytes }: Part): Promise<void> => {
-        if (length % this.sectorSize !== 0) checkLength(offset + length);
-        this.checkFits(offset + length);
+      this.written = await this.read(async ({ offset, bytes, ...part }) => {
+        const length = this.inWholeSectors(part.length);
         if (bytes === undefined)
           for (const hole of piecesOf({ offset, length, isHole: true }, LONGEST_ZEROING))
             await window.add(PIECE, () => device.zero(hole.offset, hole.length).then(this.onProgress));
-        else if (offset === 0) this.head = Uint8Array.from(bytes);
+        else if (offset === 0) this.head = Buffer.concat([bytes], length);
         else
           await window.add(length, (memory) => {
-            memory.set(bytes);
+            memory.fill(0, bytes.length).set(bytes);
             return writeSparsely(device, offset, memory).then(this.onProgress);
           });
-      };
-      const reading = await readWhole(this.image, take);
+      });
       await window.drain();
       await device.flush();
-      return reading;
+      return this.written;
+    });
+  }
+  /** The daemon cannot refuse an open of the block device, so another program may have written meanwhile. */
+  readBack(): Promise<void> {
+    return this.opened(async (device) => {
+      const checksum = new Checksum();
+      const take = (offset: number, bytes: Uint8Array): void => {
+        checksum.add(offset, bytes);
+        this.onProgress();
+      };
+      take(0, this.head);
+      await readRanges(device, this.name, take, this.head.length, this.inWholeSectors(this.written.size));
+      if (checksum.text !== this.written.checksum)
+        throw new SetupError(
+          `${this.name} does not give back what was written. Stop any program that has written to it meanwhile; if there is none, check the disks`,
+        );
     });
   }
   writeHead(): Promise<void> {
