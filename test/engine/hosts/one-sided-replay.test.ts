@@ -208,7 +208,7 @@ const runs: readonly Run[] = [
   },
   { run: '11-resize-two-volumes', node: 'a', least: 58, of: 58, inOrder: 54 },
   { run: '11-resize-two-volumes', node: 'b', least: 64, of: 64, inOrder: 56 },
-  { run: '12-authentication-mismatch', node: 'a', least: 51, of: 51, inOrder: 46, allowed: [lateParameters] },
+  { run: '12-authentication-mismatch', node: 'a', least: 51, of: 51, inOrder: 49, allowed: [lateParameters] },
   { run: '12-authentication-mismatch', node: 'b', least: 44, of: 44, inOrder: 40 },
   { run: '13-two-primaries', node: 'a', least: 52, of: 52, inOrder: 46, allowed: [lateEpoch] },
   { run: '13-two-primaries', node: 'b', least: 54, of: 54, inOrder: 48, allowed: [lateEpoch] },
