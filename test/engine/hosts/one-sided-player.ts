@@ -394,8 +394,11 @@ class OneSidedPlayer implements Replay, Network {
   }
   private next(): void {
     if (this.busy) return;
-    // In the recording, close(2) returned only when the peers had acknowledged all writes.
-    if (this.operations.length > 0 && [...this.host.minors.values()].some(({ io }) => io.lastIsClosing))
+    // As in drbdd (closing-devices.ts), a command waits for a close that has begun.
+    if (
+      this.operations[0]?.kind === 'request' &&
+      [...this.host.minors.values()].some(({ io }) => io.lastIsClosing)
+    )
       return void this.world.later(0.1, () => this.next());
     const operation = this.operations.shift();
     if (operation === undefined) return;
