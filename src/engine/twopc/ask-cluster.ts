@@ -1,6 +1,7 @@
 /** The empty two-phase commit, which finds out which nodes are reachable and whether a Primary writes without us (engine.md 6.4). */
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
+import { isStale } from '../facts/data-trust';
 import { hasPrimaryPeer } from '../facts/derived';
 import { EMPTY_CHANGE } from '../model/change-words';
 import { type Connection, type Resource } from '../model/objects';
@@ -45,10 +46,18 @@ export function askAboutPromotion(resource: Resource): void {
     for (const { next } of resource.devices)
       if (next.disk === DiskState.UpToDate) next.disk = DiskState.Consistent;
   });
+  askSoon(resource);
+}
+
+/** Under quorum a new Primary counts a distant disk as a voter, until that disk has stored Outdated and makes an empty change. */
+export function confirmOutdated(resource: Resource): void {
+  if (resource.usesQuorum && resource.devices.some(({ now }) => isStale(now.disk))) askSoon(resource);
+}
+
+const askSoon = (resource: Resource): void =>
   resource.soon(() => {
     if (!resource.twopc.asksAboutLostPeer) askCluster(resource, 'lost-peer');
   });
-}
 
 /** *In commit.* A peer that disconnected in an orderly way causes no such two-phase commit. */
 export function askAboutLostPeer(connection: Connection): void {

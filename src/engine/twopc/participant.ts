@@ -44,7 +44,7 @@ import { reachableInReply } from './quorum-in-reply';
 import { editRemoteChange, joiningPeer, remoteOptions } from './remote-edit';
 import { commitAgreedSize, prepareResize } from './remote-resize';
 import { isFarPromotion, validate } from './remote-vote';
-import { askAboutPromotion } from './ask-cluster';
+import { askAboutPromotion, confirmOutdated } from './ask-cluster';
 import { assumeOutdated, hasNoDiskToOutdate, restoreUpToDate, storesOutdated } from './store-outdated';
 import { sendSizes } from '../send/announce';
 
@@ -332,6 +332,7 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   if (failed) logLine(resource, 'error', `FATAL: Local commit of prepared ${packet.tid} failed! `);
   forward(packet, from);
   endRemote(remote);
+  if (remote.affected === undefined && isFarPromotion(remote)) confirmOutdated(resource);
   const peer = joiningPeer(remote);
   if (peer === undefined) return;
   // The peer has committed and is Connected. The kernel module leaves it at that, but only a new handshake makes both agree.
