@@ -1,6 +1,7 @@
 'use strict';
 // Runs every suite whole, and writes EVIDENCE.md. Fails while a step has not passed on these programs.
 const { spawnSync } = require('node:child_process');
+const fs = require('node:fs');
 const path = require('node:path');
 const { parseArgs } = require('node:util');
 const { pageOf, resultOf, writePages } = require('./evidence/page.cjs');
@@ -79,6 +80,9 @@ function main() {
   // npm has changed the working directory.
   const given = (file) => path.resolve(process.env.INIT_CWD ?? '.', file);
   if (values.scenarios) process.env.UDRBD_SCENARIOS = given(values.scenarios);
+  const scenarios = process.env.UDRBD_SCENARIOS;
+  if (scenarios && !fs.existsSync(path.join(scenarios, 'tests')))
+    throw new Error(`${scenarios} has no folder 'tests'. Give --scenarios a clone of drbd9-tests`);
   if (values.harness)
     process.env.UDRBD_HARNESS = values.harness.includes('/') ? given(values.harness) : values.harness;
   if (values.page && positionals.length > 0)

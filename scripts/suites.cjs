@@ -106,5 +106,5 @@ module.exports = {
   drbd9: { what: "the kernel's DRBD 9 as the peer", ...inBand('test/kernel-peer/[^/]+$'), needs: 'UDRBD_KERNEL_MODULES' },
   piraeus: { what: 'the chart under the real Piraeus', ...inBand('test/kubernetes/cluster/piraeus'), needs: 'UDRBD_PIRAEUS' },
   reactor: { what: '`udrbd apply` with drbd-reactor', ...inBand('test/clients/reactor'), needs: 'UDRBD_REACTOR' },
-  scenarios: { what: "LINBIT's scenarios, except the known failures", get command() { return scenarioCommand(); }, needs: 'UDRBD_SCENARIOS' },
+  scenarios: { what: "LINBIT's scenarios, except the known failures", get command() { return scenarioCommand(); }, cases: [/^(\d+) passed, \d+ failed/, 'scenarios'], needs: 'UDRBD_SCENARIOS' },
 };
