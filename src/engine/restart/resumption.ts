@@ -36,6 +36,10 @@ import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './s
 const PEER_WAIT = 3_000;
 /** Milliseconds that peers get at least, after a hanging disk has used up the time. */
 const AFTER_HANG = 10_000;
+/** Milliseconds within which the first connects end, unless they are held up. */
+const FIRST_CONNECTS = 1_000;
+/** Milliseconds after a held-up connect. A peer whose disk hangs leaves by `ko-count` (42 s), and returns by `disk-timeout` (60 s). */
+const AFTER_HOLD_UP = 30_000;
 /** Maximum extension of the wait, in milliseconds, for a disk that may hang on a peer: more than the `disk-timeout` of `udrbd init`. */
 const LONGEST_HANG = 70_000;
 /** Milliseconds between two checks when no event arrives. */
@@ -45,6 +49,7 @@ type Stage =
   | { readonly kind: 'setting-up' | 'recalled' | 'over' }
   | {
       readonly kind: 'waiting' | 'promoting';
+      readonly began: number;
       readonly peersUntil: number;
       deadline: number;
       readonly lastDeadline: number;
@@ -150,6 +155,7 @@ export class Resumption {
     const now = this.host.ports.scheduler.now();
     this.stage = {
       kind: 'waiting',
+      began: now,
       peersUntil: now + Math.min(patience, PEER_WAIT),
       deadline: now + patience,
       lastDeadline: now + patience + LONGEST_HANG,
@@ -225,8 +231,8 @@ export class Resumption {
     const { connections, devices, options } = resource;
     if (snapshot.devices.every(({ info }) => info.hasQuorum)) regainTiebreaker(resource);
     if (isOpen(snapshot)) for (const { link } of connections) link.turn?.hurry();
-    if (now >= stage.peersUntil && connections.some(isHeldUp))
-      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HANG));
+    if (now >= stage.began + FIRST_CONNECTS && connections.some(isHeldUp))
+      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HOLD_UP));
     const suspends = resource.usesQuorum && options.onNoQuorum === 'suspend-io';
     // When quorum returns, the promotion takes a moment more.
     if (suspends && this.data.areDisksAttached && devices.some((device) => !device.now.haveQuorum))
