@@ -36,7 +36,7 @@ import {
   type PeerDeviceChange,
 } from '../model/state-change';
 import { whenStateOrAfter } from '../model/waiters';
-import { hasNode, type NodeMask } from '../node-mask';
+import { hasNode, nodeBit, type NodeMask } from '../node-mask';
 import { clearSlot } from '../out-of-sync/clear-bits';
 import { sendCurrentUuid, sendUuids } from '../send/announce';
 import { requestPing } from '../send/keep-alive';
@@ -136,6 +136,7 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   const isOver = (): boolean => link.attempt !== attempt || !link.up;
   const goOn = (): void => {
     if (isOver()) return;
+    if (lost.lostPrimary !== undefined) lost.lostPrimary.lostBeforeBy |= nodeBit(connection.peerNodeId);
     comparePositions(connection, lost, packet.dagtag);
     // We were not connected with that Primary, and the peer waits for our position in its stream.
     if (lost.lostPrimary?.stage !== 'told') letPeerCompare(connection);

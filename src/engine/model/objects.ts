@@ -200,7 +200,7 @@ export interface LostPrimary {
   /** Whether the other peers have been told our position. */
   stage: 'untold' | 'told';
   /** Nodes that lost the Primary before we did, and have already sent their positions. */
-  readonly lostBeforeBy: NodeMask;
+  lostBeforeBy: NodeMask;
   /** Peers that had no bits set at the loss, with the device's size then. Not once a disk has failed: refused writes count in the position. */
   readonly inSync: Map<PeerDevice, number>;
 }
