@@ -11,9 +11,11 @@ const suites = require('./suites.cjs');
 const root = path.dirname(__dirname);
 const USAGE = `usage: npm run release-check [-- STEP... OPTION...]
 Runs these steps, or all that have not passed yet. Exits with 1 while any step is open.
+'npm run suite' lists the steps.
   --page      runs nothing, and writes the page from what is recorded, also by CI
   --dry-run   says what would run
-  --scenarios FOLDER [--harness PROGRAM]`;
+  --scenarios FOLDER  a clone of LINBIT's drbd9-tests, for the step 'scenarios'
+  --harness PROGRAM   what runs them (default: scenario-hosts)`;
 /** These say where files are. Any other variable of udrbd could make a step smaller than the page says. */
 const NAMES_FILES =
   /^UDRBD_(KERNEL_MODULES|GUEST_KERNEL|EARLIER|DEBIAN|UDEV|HARNESS|PIRAEUS|REACTOR|SCENARIOS)/;
@@ -91,7 +93,12 @@ function main() {
     console.log(`== release check, ${name}: ${suites[name].what}`);
     return !values['dry-run'] && !passes(name);
   });
-  if (values['dry-run']) return 0;
+  if (values['dry-run']) {
+    for (const [name, { needs }] of Object.entries(suites))
+      if (needs !== undefined && !process.env[needs]) console.error(`${name} cannot run without ${needs}`);
+    console.error('This was a dry run: nothing has run.');
+    return 0;
+  }
   const steps = recordedSteps();
   writePages(root, pageOf(nameOfCode(), steps));
   writeCommitted(root, currentRuns(root, suites));
