@@ -98,7 +98,8 @@ class Administrator {
     const { cluster } = this;
     const unreached = /^(?:repair the network|remove the reason).* does not reach (\w+)/.exec(first)?.[1];
     if (unreached !== undefined) cluster.link(node, cluster.node(unreached), 'heal');
-    else if (/^repair (or replace )?the disk|^free space/.test(first)) cluster.mendDisks(node);
+    else if (/^repair (or replace )?the disk|^free space|^remove the cause.* IO error/.test(first))
+      cluster.mendDisks(node);
     else if (/^start \w+, or make it reachable/.test(first)) node.boot();
     else if (first.startsWith('stop ')) node.stopPrograms();
     else if (
@@ -184,11 +185,12 @@ class Administrator {
 }
 
 /** Throws, with the whole story, unless the cluster ends healthy with every flushed write that the advice did not give up. */
-export function followAdvice(seed: number): Outcome {
+export function followAdvice(seed: number, mistake?: (cluster: TroubledCluster) => void): Outcome {
   const cluster = new TroubledCluster(seed);
   try {
     cluster.makeTrouble();
     probe(cluster);
+    mistake?.(cluster);
     settle(cluster);
     return new Administrator(cluster).repair();
   } catch (error) {

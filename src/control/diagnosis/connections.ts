@@ -5,6 +5,7 @@ import { drbdadm } from './commands';
 import { divergedPeers } from './diverged-data';
 import { type Case, type Finding, isConnected, peerName, Weight } from './finding';
 import { notConnected } from './not-connected';
+import { withDiscard } from './pending-discard';
 
 const badPeerDisks: ReadonlyMap<number, string> = new Map([
   [DiskState.Diskless, 'has no disk'],
@@ -47,5 +48,9 @@ export function connectionFindings(subject: Case): readonly Finding[] {
   const diverged = divergedPeers(subject);
   return subject.resource.connections
     .filter((connection) => !diverged.includes(connection))
-    .flatMap((one) => (isConnected(one) ? withoutGoodDisk(subject, one) : [notConnected(subject, one)]));
+    .flatMap((one) =>
+      isConnected(one)
+        ? withoutGoodDisk(subject, one)
+        : withDiscard(subject, [one], notConnected(subject, one)),
+    );
 }

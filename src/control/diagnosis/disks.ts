@@ -17,7 +17,7 @@ import { drbdadm, inTurn } from './commands';
 import { bytesText } from './disk-space';
 import { divergedPeers } from './diverged-data';
 import { goodPeers } from './hanging-io';
-import { lastLine, lastRequest } from './history';
+import { isLater, lastLine, lastRequest } from './history';
 import { connectStep } from './not-connected';
 import { deviceRefusalWords, diskRemedy } from './refusal-words';
 import { deviceRefusal } from './refusals';
@@ -85,6 +85,16 @@ function fullDisk(
   };
 }
 
+/** The reply to the last `attach` does not tell this, only the log does. */
+function wasUnrelated({ events }: Case, volume: number): boolean {
+  const last = (text: RegExp): ReturnType<typeof lastLine> => lastLine(events, text, { volume });
+  const line = last(/^Unrelated data/);
+  return (
+    isLater(events, line, last(/^disk\( \w+ -> Attaching \)/)) &&
+    isLater(events, last(/^disk\( Negotiating -> /), line)
+  );
+}
+
 function diskless(subject: Case, device: DeviceSnapshot): Finding {
   const { events, configured, resource } = subject;
   const { volume } = device;
@@ -144,6 +154,14 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
         ...replaceSteps(subject, device),
       ],
     };
+  if (refusal?.kind === 'attach-refused' && wasUnrelated(subject, volume))
+    return {
+      ...common,
+      id: 'not-attached',
+      title: `disk has unrelated data${of}`,
+      meaning: `The disk${of} could not be attached: its UUIDs have no common history with those of the peers. It may be the disk of another resource.`,
+      steps: [{ ...attach, first: 'correct the disk in the configuration' }, askCluster(subject)],
+    };
   if (refusal?.kind === 'attach-refused') {
     const needsDemotion = refusal.code === ErrorCode.DataNotCurrent && resource.info.role === Role.Primary;
     return {
@@ -156,14 +174,23 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
         : [{ ...attach, effect: `once the cause is fixed: ${attach.effect}` }],
     };
   }
+  return { ...common, ...detached(subject, volume, attach) };
+}
+
+function detached(subject: Case, volume: number, attach: Step): Finding {
+  const of = ofVolume(subject, volume);
+  const common = { id: 'detached', weight: Weight.Degraded, title: `no disk${of}` };
+  if (subject.configured?.volumes.find((one) => one.volume === volume)?.stored === 'unreadable')
+    return {
+      ...common,
+      meaning: `The configured disk${of} cannot be read: it is missing, broken or in use, or its path is wrong.`,
+      steps: [{ ...attach, first: 'repair the disk, or correct its path in the configuration' }],
+    };
   return {
     ...common,
-    id: 'detached',
-    weight: Weight.Degraded,
-    title: `no disk${of}`,
     meaning:
-      lastRequest(events, ['detach'], true) === undefined
-        ? `No disk is attached here${of}.`
+      lastRequest(subject.events, ['detach'], true) === undefined
+        ? `No disk is attached here${of}. If 'attach' fails, it names the cause.`
         : `'detach' was run on this host${of}.`,
     steps: [attach],
   };
@@ -260,9 +287,11 @@ function consistent(subject: Case, device: DeviceSnapshot): Finding {
 
 function examine(subject: Case, device: DeviceSnapshot): readonly Finding[] {
   const { disk, intentionalDiskless } = device.info;
+  // 'adjust' detaches with --diskless before it attaches another disk, and that may fail.
+  const isConfigured = subject.configured?.volumes.find(({ volume }) => volume === device.volume)?.hasDisk;
   switch (disk) {
     case DiskState.Diskless:
-      return intentionalDiskless === true ? [] : [diskless(subject, device)];
+      return intentionalDiskless === true && isConfigured !== true ? [] : [diskless(subject, device)];
     case DiskState.Failed:
       return [diskless(subject, device)];
     case DiskState.Outdated:

@@ -15,6 +15,7 @@ import {
 } from './finding';
 import { lastLine } from './history';
 import { LOST } from './not-connected';
+import { withDiscard } from './pending-discard';
 import { clock, sizeText } from './quantities';
 import { connectionRefusal } from './refusals';
 import { saveHosts } from './save-first';
@@ -123,7 +124,7 @@ export const startAnew = (resource: string, volumes: readonly number[]): string 
 export function divergenceFindings(subject: Case): readonly Finding[] {
   const [split, strange] = [refusedFor(subject, 'split-brain'), refusedFor(subject, 'unrelated-data')];
   return [
-    ...(split.length > 0 ? [splitBrain(subject, split)] : []),
+    ...(split.length > 0 ? [withDiscard(subject, split, splitBrain(subject, split))] : []),
     ...(strange.length > 0 ? [unrelated(subject, strange)] : []),
   ];
 }

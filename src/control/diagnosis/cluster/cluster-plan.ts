@@ -19,6 +19,7 @@ import { restartSteps } from '../engine-defect';
 import { afterBadBlocks, unblockResync } from './after-bad-blocks';
 import { afterShrink } from './after-shrink';
 import { afterScrub, afterVerify } from './after-verify';
+import { withdrawDiscards } from './withdraw-discards';
 
 export interface Wishes {
   /** Hosts that will not come back; what only they have may be given up. */
@@ -108,8 +109,10 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
     const subject = host.facts?.violation === undefined ? undefined : caseOf(host);
     return subject === undefined ? [] : restartSteps(subject).map((step) => ({ ...step, where: host.host }));
   });
-  if (restarts.length > 0) return { notes: [], steps: restarts };
   const only = (steps: readonly PlanStep[]): ClusterPlan => ({ notes: [], steps });
+  const keeper = isComplete && view.hasDiverged ? (keep ?? chooseKeeper(view)?.keeper) : undefined;
+  const urgent = [...withdrawDiscards(view, keeper), ...restarts];
+  if (urgent.length > 0) return only(urgent);
   const hanging = hangingSteps(view);
   if (hanging.length > 0) return only(hanging);
   // Sizes are compared before UUIDs, so not even a split brain can be resolved before they agree.

@@ -4,6 +4,7 @@ import { ConnectionState } from '../../contract/states';
 import { drbdadm, inTurn, onConnection } from '../commands';
 import { isOpen, openerNames } from '../demote';
 import { startAnew } from '../diverged-data';
+import { isConnected } from '../finding';
 import { caseOf, type HostState, nodeIdOf } from '../host-state';
 import { sizeText } from '../quantities';
 import { saveHosts } from '../save-first';
@@ -79,9 +80,10 @@ function handshakeUnderWay(keeper: HostState, loser: HostState): 'test' | 'overw
   if (!isTrying(keeper, loser) || !isTrying(loser, keeper) || remedyBetween(keeper, loser) !== undefined)
     return undefined;
   const [there, back] = [attemptOf(keeper, loser), attemptOf(loser, keeper)];
-  if (there?.discardMyData === true) return undefined;
   if (there?.tentative === true || back?.tentative === true) return 'test';
-  return back?.discardMyData === true ? 'overwrite' : undefined;
+  // A plan disconnects the loser first: beside a Primary of its own it cannot become the sync target.
+  const isAlone = loser.resource?.connections.some(isConnected) === false;
+  return back?.discardMyData === true && isAlone ? 'overwrite' : undefined;
 }
 
 const waitStep = (view: ClusterView, keeper: HostState, loser: HostState, until: string): PlanStep => ({

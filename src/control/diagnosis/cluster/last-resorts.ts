@@ -1,8 +1,10 @@
 /** What is left when every host is up and connected, or gone for good, and the resource still cannot be used or differs. */
 import { DiskState, ReplicationState } from '../../contract/states';
 import { drbdadm, drbdsetup, inTurn, onConnection } from '../commands';
-import { changedHere, listed } from '../finding';
+import { type Case, changedHere, listed } from '../finding';
+import { isLater, lastLine, lastRequest } from '../history';
 import { caseOf, type HostState } from '../host-state';
+import { LOST } from '../not-connected';
 import { unfencedPeers } from '../promotion';
 import { diskRemedy } from '../refusal-words';
 import { deviceRefusal } from '../refusals';
@@ -88,6 +90,16 @@ export function acceptOlderData(view: ClusterView, gone: readonly string[]): rea
 const hasUpToDateDisks = (view: ClusterView): boolean =>
   view.volumes.every((volume) => view.hosts.some((host) => diskOf(host, volume) === DiskState.UpToDate));
 
+/** Then the handler works. After its exit code 5 the peer counts as Outdated only until the demotion. */
+function wasPromotedAlone({ events }: Case): boolean {
+  const promotion = lastRequest(events, ['primary'], true);
+  return (
+    isLater(events, promotion, lastLine(events, LOST)) &&
+    isLater(events, promotion, lastRequest(events, ['primary'], false)) &&
+    isLater(events, lastLine(events, /fence-peer exit code 5 /), lastLine(events, LOST))
+  );
+}
+
 /**
  * The host to promote by force, if failed fencing lets none be promoted. One at most: each forced promotion creates a new
  * current UUID, and two in a row can end in a split brain.
@@ -95,7 +107,7 @@ const hasUpToDateDisks = (view: ClusterView): boolean =>
 function awaitingFence(view: ClusterView): readonly HostState[] {
   const isBlocked = (host: HostState): boolean => {
     const subject = caseOf(host);
-    const peers = subject === undefined ? [] : unfencedPeers(subject);
+    const peers = subject === undefined || wasPromotedAlone(subject) ? [] : unfencedPeers(subject);
     return peers.some(({ options }) => options.fencing !== undefined);
   };
   const able = view.hosts.filter((host) =>
