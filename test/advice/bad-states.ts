@@ -52,7 +52,7 @@ export class TroubledCluster extends Cluster<SimulatedNode> {
   readonly flushed: Write[] = [];
   /** All that was done and said, for whoever has to understand a failure. */
   readonly story: string[] = [];
-  private readonly random: RandomStream;
+  readonly random: RandomStream;
   private written = 0;
 
   constructor(

@@ -6,3 +6,10 @@ test('24 clusters with faults end healthy, with every flushed write that the adv
   expect(outcomes.filter(({ rounds }) => rounds > 0).length).toBeGreaterThan(14);
   expect(outcomes.some(({ givenUp }) => givenUp > 0)).toBe(true);
 });
+
+test.each([
+  [1168, 'a fence-peer handler that exits with 5 is not replaced by a forced promotion again and again'],
+  [1716, 'the out-of-sync blocks that one of two Primaries has left behind are resynced'],
+])('seed %i: %s', (seed) => {
+  expect(followAdvice(seed).rounds).toBeGreaterThan(0);
+});

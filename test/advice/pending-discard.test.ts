@@ -7,7 +7,8 @@ import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';
 import { RESOURCE } from './simulated-node';
 
 const WITHDRAW = { where: 'alpha', command: 'drbdadm disconnect --force r0:beta' };
-const SEEDS = Number(process.env.UDRBD_ADVICE_SEEDS ?? 24);
+/** In 804 and 935 the flag cannot act, since its host is connected to a Primary of the losing side. */
+const SEEDS = [...Array.from({ length: 24 }, (_, index) => index + 1), 804, 935];
 
 /** alpha has a write that beta lacks, and beta is StandAlone. */
 function flagOn(host: string, isSplitBrain = false): TroubledCluster {
@@ -73,7 +74,7 @@ test('the flag stays on a host whose data is older', () => {
   expect(planOf(flagOn('beta'))).toMatchObject([{ where: 'alpha', command: 'drbdadm connect r0:beta' }]);
 });
 
-test(`${SEEDS} clusters with faults and such flags lose no flushed write unannounced`, () => {
+test(`${SEEDS.length} clusters with faults and such flags lose no flushed write unannounced`, () => {
   let flags = 0;
   const setFlags = (cluster: TroubledCluster): void => {
     const alive = cluster.nodes.filter(({ machine }) => machine.alive);
@@ -86,6 +87,6 @@ test(`${SEEDS} clusters with faults and such flags lose no flushed write unannou
       if (cluster.type(node, command) === 0) flags++;
     }
   };
-  for (let seed = 1; seed <= SEEDS; seed++) followAdvice(seed, setFlags);
-  expect(flags).toBeGreaterThan(SEEDS / 4);
+  for (const seed of SEEDS) followAdvice(seed, setFlags);
+  expect(flags).toBeGreaterThan(SEEDS.length / 4);
 });
