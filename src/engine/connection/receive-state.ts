@@ -35,6 +35,7 @@ import {
   exposeUuidOf,
   isOutvoted,
   isOvertakenBy,
+  refuseLostWrites,
   staysOlder,
 } from '../handshake/diskless';
 import { expectBitmap } from '../handshake/expect-bitmap';
@@ -114,6 +115,7 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
     }
     if (attachesEquivalentData(peerDevice, state.disk))
       return reconnectBecause(peerDevice, 'Peer attaches our data under an earlier UUID', 'info');
+    if (returnsWithoutWrites(peerDevice, announced.disk)) return reconnect(connection);
     if (isOvertakenBy(peerDevice, announced.disk)) yieldToNewerData(peerDevice);
   }
   session.peerQuorate = announced.quorum;
@@ -151,6 +153,13 @@ function bringsStaleData(peerDevice: PeerDevice, announced: PeerState, disk: Dis
   const attaches = announced.disk === DiskState.Negotiating;
   return (attaches || improves) && withholdsVote(peerDevice, disk, announced.role);
 }
+
+/** A disk that attaches out of reach of other disks is compared with none. It is refused as in a handshake, unless it is our only source. */
+const returnsWithoutWrites = (peer: PeerDevice, disk: DiskState): boolean =>
+  disk > peer.reportedDisk &&
+  peer.reportedDisk !== DiskState.Inconsistent &&
+  peer.device.hasData &&
+  refuseLostWrites(peer, disk);
 
 /** Both sides wait in the same bitmap exchange state, or each took the other's bitmap as the reply to its own and became source. */
 const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>

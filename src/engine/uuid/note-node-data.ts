@@ -38,8 +38,6 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       mayEndResyncUnasked(change, peer)
     )
       device.known.mayBeOnCurrent |= bit;
-    if (peer.old.pdsk < DiskState.UpToDate && peer.new.pdsk === DiskState.UpToDate)
-      peer.peerDevice.refusedWrite = undefined;
     if (mayRecover(peer)) device.known.keepRefusing &= ~bit;
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
@@ -215,4 +213,9 @@ export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteReques
   }
   device.known.keepRefusing |= nodeBit(peerNodeId);
   peer.refusedWrite = stage === 'completed' && !keeps ? 'completed' : (peer.refusedWrite ?? 'in-flight');
+}
+
+/** After `followOwnCache`, which has to know whether the disk that is UpToDate again had refused a completed write. */
+export function forgetRefusedWrite({ peerDevice, old, new: now }: PeerDeviceChange): void {
+  if (old.pdsk < DiskState.UpToDate && now.pdsk === DiskState.UpToDate) peerDevice.refusedWrite = undefined;
 }

@@ -29,3 +29,20 @@ test('the same holds if the Primary is suspended because another volume has no d
     'lag b c 110 data,; throttle 40, 1 ms; kill a; fail b volume 1; power-off c; up c; up a; busy, until disk-operation 26; mend b,; slow-disk b 35,; up b, until completion 3; power-off b';
   expect(failureOf('two-disks-client-linstor', load, steps)).toBeUndefined();
 });
+
+describe("c and the Primary's disk both drop a completed write, before a new current UUID is stored", () => {
+  const load =
+    'luck 73501; load seed=846 writers=8 burst=6 later=2 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=4 sectors=0 scatter=0.3 scattered=1';
+  const faults = 'kill d; up d, until completion 1; refuse-writes c, 0.067 ms; pull a';
+
+  test.each([
+    'mend c,; isolate b',
+    'isolate b,; mend c, 600 ms',
+    'cut c b,; mend c,; cut a b',
+    'power-off b; mend c',
+    'isolate b; mend c; mend a',
+    'reload c, 600 ms; isolate b, 3 ms; mend c,',
+  ])('c does not pass for a copy of it when it attaches out of reach of b: %s', (steps) => {
+    expect(failureOf('three-disks-client', load, faults, steps)).toBeUndefined();
+  });
+});

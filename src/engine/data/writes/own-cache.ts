@@ -85,9 +85,10 @@ function losesInherited(node: DeviceChange): boolean {
   return peers.some((peer) => becomesUpToDate(peer) && peerMayLackWrites(peer.peerDevice));
 }
 
-/** Our Inconsistent disk has lost its sync source, and the next one may lack writes that it has acknowledged. */
+/** We have lost our own data and then the last peer with data, and the next one may lack writes that it has acknowledged. */
 const getsOlderData = (node: DeviceChange): boolean =>
-  node.new.disk === DiskState.Inconsistent &&
+  node.new.disk <= DiskState.Inconsistent &&
+  !node.device.options.intentionalDiskless &&
   !hasAccessibleData(node, 'old') &&
   node.peers.some((peer) => becomesUpToDate(peer) && mayLackAcknowledged(peer.peerDevice));
 

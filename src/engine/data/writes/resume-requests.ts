@@ -7,6 +7,7 @@ import { type Device, type PeerDevice } from '../../model/objects';
 import { ReadRequest } from '../../model/read-request';
 import { Fifo } from '../../model/request-lists';
 import { type LinkChange, type StateChange } from '../../model/state-change';
+import { forgetRefusedWrite } from '../../uuid/note-node-data';
 import { noteHandshakeUuid } from '../../uuid/resync-uuids';
 import { stopWaitingForWrites } from '../reads/peer-read';
 import { forgetReadLease } from '../reads/read-lease';
@@ -26,6 +27,7 @@ export function stateCommitted(change: StateChange): void {
   const { Off, Established, WFBitMapT } = ReplicationState;
   for (const { device } of change.devices) forgetReadLease(device);
   change.devices.forEach(followOwnCache);
+  for (const { peers } of change.devices) peers.forEach(forgetRefusedWrite);
   change.devices.forEach(stopWaitingForWrites);
   for (const { peers } of change.devices) peers.forEach(forgetUnflushed);
   for (const { peers } of change.devices) peers.forEach(noteReturnedPeer);
