@@ -27,8 +27,11 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
   if (goesTo(node, 'disk', Failed) || goesTo(node, 'disk', Detaching)) leaveDisk(node);
   if (goesTo(node, 'disk', Diskless) || goes(node, 'disk', UpToDate, Inconsistent)) sendStateToAll(node);
   if (node.peers.some((peer) => meetsDisklessPrimary(node, peer) === 'other-data')) tryToGetResync(device);
-  if (node.peers.some((peer) => peer.old.repl === ReplicationState.Off && peer.new.pdsk === UpToDate))
-    trustCaughtUpPeers(device);
+  // A diskless Secondary may have kept a UUID that was withdrawn, and has mistrusted all disks since.
+  const followsPeers = node.new.disk === Diskless && !device.resource.isPrimary;
+  const isNews = (peer: PeerDeviceChange): boolean =>
+    peer.old.repl === ReplicationState.Off || (followsPeers && peer.old.pdsk !== UpToDate);
+  if (node.peers.some((peer) => peer.new.pdsk === UpToDate && isNews(peer))) trustCaughtUpPeers(device);
   reconcile(device);
   createUuidIfNeeded(change, node);
   syncMetadata(device);

@@ -38,7 +38,7 @@ describe("c and the Primary's disk both drop a completed write, before a new cur
   test.each([
     'mend c,; isolate b',
     'isolate b,; mend c, 600 ms',
-    'cut c b,; mend c,; cut a b',
+    'up b; cut c b,; mend c,; cut a b; mend c,',
     'power-off b; mend c',
     'isolate b; mend c; mend a',
     'reload c, 600 ms; isolate b, 3 ms; mend c,',

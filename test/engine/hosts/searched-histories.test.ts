@@ -1293,3 +1293,10 @@ test('a P_OUT_OF_SYNC that arrives after the end of the resync starts another', 
   const history = [...(layouts.get('three-disks-io-error') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a diskless Secondary that kept a withdrawn UUID trusts all disks again once one of them is resynced', () => {
+  const steps =
+    'luck 30350; load seed=139 writers=8 burst=6 later=2 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.3 overlaps=1 blocks=16 sectors=0 scatter=0.3 scattered=1; kill d; up d; busy, until completion 3; refuse-writes c, 2.3 ms; pull a; power-off b, 600 ms; up c, 3 ms; mend c,; isolate b';
+  const history = [...(layouts.get('three-disks-client') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
