@@ -6,8 +6,8 @@ import {
   AL_BLOCK_BYTES,
   AL_MAGIC,
   alBlocks,
-  initializedActivityLog,
   initializedAlBlock,
+  writesThatEmpty,
 } from '../metadata/activity-log';
 import {
   AL_MAGIC_PMEM,
@@ -48,7 +48,7 @@ function apply(tool: Tool, md: MetaData): number {
     tool.io.stderr('apply-al only implemented for DRBD >= 0.7\n');
     return -1;
   }
-  const { record, device, layout } = md;
+  const { record } = md;
   const log = readLog(tool, md);
   const flags = hasCounters(tool.format) ? (record.counters[0] ?? 0) : record.flags;
   const wasPrimary = (flags & DeviceFlag.PRIMARY_IND) !== 0;
@@ -61,11 +61,19 @@ function apply(tool: Tool, md: MetaData): number {
     }
   }
   if (log.extents !== undefined && wasPrimary) mark(tool, md, log.extents);
-  if (reinitialize && !hasCounters(tool.format)) {
-    device.flush();
-    device.write('md_initialize_common:AL', initializedActivityLog(record), layout.alByte);
-  }
+  if (reinitialize && !hasCounters(tool.format)) emptyLog(md, wasPrimary);
   return hasCounters(tool.format) ? 0 : setClean(tool, md);
+}
+
+/** `-vv` and `--dry-run` show one write, as DRBD's drbdmeta does. */
+function emptyLog({ record, device, layout }: MetaData, wasPrimary: boolean): void {
+  const [label, length] = ['md_initialize_common:AL', alBlocks(record) * AL_BLOCK_BYTES];
+  device.checkArea(label, length, layout.alByte);
+  if (!device.announce(label, length, layout.alByte)) return;
+  for (const { at, bytes } of writesThatEmpty(record, wasPrimary)) {
+    device.flush();
+    device.write('', bytes, layout.alByte + at);
+  }
 }
 
 function mark(tool: Tool, md: MetaData, extents: Uint32Array): void {

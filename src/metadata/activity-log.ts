@@ -107,6 +107,23 @@ export function initializedActivityLog(geometry: ActivityLogGeometry): Uint8Arra
   return ring;
 }
 
+/** The usual ring. */
+const SINGLE_BLOCKS = 8;
+
+/**
+ * The writes that empty a ring; each must be durable before the next. A power cut can tear all blocks of one write, and a Primary's log
+ * without a valid transaction is refused, unless only its first block is torn. So that block comes last, and alone.
+ */
+export function writesThatEmpty(
+  geometry: ActivityLogGeometry,
+  wasPrimary: boolean,
+): readonly { readonly at: number; readonly bytes: Uint8Array }[] {
+  const ring = initializedActivityLog(geometry);
+  const pieces = wasPrimary ? Math.min(SINGLE_BLOCKS, alBlocks(geometry)) : 1;
+  const starts = Array.from({ length: pieces }, (_, block) => block * AL_BLOCK_BYTES);
+  return starts.map((at, index) => ({ at, bytes: ring.subarray(at, starts[index + 1]) })).toReversed();
+}
+
 export type AlBlockKind = 'invalid' | 'initialized' | 'update' | 'unknown';
 
 /** Magic and checksum decide; 'unknown' is a valid block of a type that nobody writes. */

@@ -176,6 +176,28 @@ test('apply-al can be cut anywhere and repeated to the same end', async () => {
   expect(cuts).toBeGreaterThan(12);
 });
 
+test('apply-al can be repeated after a power cut has torn any of its writes to the activity log', async () => {
+  let cuts = 0;
+  for (let seed = 1; seed <= 4; seed++) {
+    const image = await crashedImage(seed);
+    const { writes } = await runOn(image, argv(geometry, 'apply-al'));
+    for (const [index, { offset, bytes }] of writes.entries()) {
+      if (offset < layout.alByte || offset >= layout.alByte + 8 * 4096) continue;
+      // Only the first sector of each block is written.
+      const sectors = Array.from({ length: bytes.length / 4096 }, (_, block) => ({
+        offset: offset + block * 4096,
+        bytes: bytes.subarray(block * 4096, block * 4096 + 512),
+      }));
+      const left = apply(image, [...writes.slice(0, index), ...sectors]);
+      const again = await runOn(left, argv(geometry, 'apply-al'));
+      const { flags } = decodeSuperblock09(apply(left, again.writes).subarray(layout.superblockByte));
+      expect([seed, index, flags & DeviceFlag.AL_CLEAN]).toEqual([seed, index, DeviceFlag.AL_CLEAN]);
+      cuts++;
+    }
+  }
+  expect(cuts).toBeGreaterThanOrEqual(4);
+});
+
 function hasSuperblock(image: Uint8Array): boolean {
   return image.subarray(layout.superblockByte, layout.superblockByte + 4096).some((byte) => byte !== 0);
 }

@@ -1,5 +1,5 @@
 /** Gets a device's bitmap at an attach: from the disk, and after a restart of the daemon from what the former one has left. */
-import { AL_BLOCK_BYTES, alBlocks, initializedActivityLog } from '../../metadata/activity-log';
+import { AL_BLOCK_BYTES, alBlocks, writesThatEmpty } from '../../metadata/activity-log';
 import { replayActivityLog } from '../../metadata/activity-log-replay';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { BITMAP_PAGE_BYTES, type DeviceBitmap } from '../bitmap/device-bitmap';
@@ -60,14 +60,17 @@ interface Recovered extends MetaDataTarget {
 export function recoverBitmap(backing: Recovered, { former }: Recovery, done: Done): void {
   const then = (step: () => void): Done => unlessFailed(done, step);
   const { superblock, metaDisk, layout } = backing;
-  const emptyLog = (): void =>
-    metaDisk.write(layout.alByte, initializedActivityLog(superblock), backing.mdFlushes(), {
-      onDiskDone: done,
-    });
+  const wasPrimary = (superblock.flags & DeviceFlag.PRIMARY_IND) !== 0;
+  const writes = [...writesThatEmpty(superblock, wasPrimary)];
+  const emptyLog = (): void => {
+    const next = writes.shift();
+    if (next === undefined) return done(0);
+    metaDisk.write(layout.alByte + next.at, next.bytes, backing.mdFlushes(), { onDiskDone: then(emptyLog) });
+  };
   const flush = (): void => flushBefore(backing, then(emptyLog));
   const store = (): void => backing.bitmapWriter.writeDirty(then(flush));
   backing.hasFormerBits = former?.addTo(backing.bitmap) === true;
-  if (backing.hasFormerBits || (superblock.flags & DeviceFlag.PRIMARY_IND) === 0) store();
+  if (backing.hasFormerBits || !wasPrimary) store();
   else applyActivityLog(backing, then(store));
 }
 

@@ -1300,3 +1300,12 @@ test('a diskless Secondary that kept a withdrawn UUID trusts all disks again onc
   const history = [...(layouts.get('three-disks-client') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test.each([7, 8, 9, 10, 11, 12, 13, 14, 15, 16])(
+  'a power cut at disk operation %i after a crash leaves a usable activity log',
+  (operation) => {
+    const steps = `manager b; luck 86402; load seed=703 writers=8 burst=16 think=10 flushes=0.03 reads=0.1 overlaps=1 blocks=4 sectors=12 scatter=0.3 scattered=1024; invalidate a, until disk-operation 9; crash b, until disk-operation ${operation}; power-off b`;
+    const history = [...(layouts.get('tiebreaker') ?? []), steps];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);
