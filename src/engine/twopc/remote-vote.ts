@@ -39,6 +39,7 @@ export function validate(remote: RemoteTransaction): Vote {
   const joining = joiningPeer(remote);
   if (joining === undefined) return vote(remote, code);
   if (code === StateCode.PrimaryReader) noteRefusal(joining, { kind: 'held-open' });
+  if (code === StateCode.TwoPrimaries) noteRefusal(joining, { kind: 'two-primaries' });
   // The other Primary was promoted while we had no quorum. It need not have written yet, so the UUIDs may tell nothing.
   const [first] = joining.peerDevices;
   const isSuspended = resource.now.suspQuorum && resource.isPrimary;
