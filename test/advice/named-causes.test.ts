@@ -1,5 +1,5 @@
 /** What the engine refuses is named by `why`, by the plan and by the overviews, until its cause has ended. */
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { type ClusterPlan, planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
 import { type PlanStep } from '../../src/control/diagnosis/cluster/cluster-view';
 import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
 import { rowsOf, stateText } from '../../src/drbdadm/top/overview';
@@ -9,13 +9,14 @@ import { BLOCK, RESOURCE, type SimulatedNode } from './simulated-node';
 
 const MORE = 16 * BLOCK;
 
-const planOf = ({ nodes }: TroubledCluster): readonly PlanStep[] =>
+const adviceFor = ({ nodes }: TroubledCluster): ClusterPlan =>
   planCluster(
     RESOURCE,
     nodes.map(({ state }) => state),
     [],
     { gone: [], keep: undefined },
-  ).steps;
+  );
+const planOf = (cluster: TroubledCluster): readonly PlanStep[] => adviceFor(cluster).steps;
 /** The column STATE of `top` and `status --short`. */
 const overview = ({ state }: SimulatedNode): string => rowsOf([state]).map(stateText).join();
 
@@ -128,13 +129,14 @@ test.each([
 );
 
 test.each([
-  ['a split brain', 'drbdadm primary r0', /split brain with/],
+  ['a split brain', 'drbdadm primary r0', /split brain with/, /^Split brain: alpha and beta/],
   [
     'unrelated data',
     'drbdadm down r0 && drbdadm create-md r0 && drbdadm up r0 && drbdadm primary --force r0',
     /unrelated data on/,
+    /^Unrelated data: alpha and beta/,
   ],
-])('the overviews name %s', (_, line, wanted) => {
+])('the overviews and the plan name %s', (_, line, wanted, note) => {
   const cluster = clusterOf(2);
   const [alpha, beta] = [cluster.node('alpha'), cluster.node('beta')];
   cluster.link(alpha, beta, 'blackhole');
@@ -145,6 +147,7 @@ test.each([
   cluster.world.run(SETTLE);
   // The host that compares the UUIDs first may refuse before the other one has seen them.
   expect(cluster.nodes.map(overview).join()).toMatch(wanted);
+  expect(adviceFor(cluster).notes[0]).toMatch(note);
 });
 
 test.each([

@@ -58,19 +58,33 @@ function newestNote(view: ClusterView, isComplete: boolean): readonly string[] {
 const OTHERWISE =
   'No step that gives up data is offered until every disk has been seen. For a host that will not come back, add --gone HOST.';
 
+function divergenceNotes(view: ClusterView): readonly string[] {
+  const note = (isUnrelated: boolean, title: string, what: string): readonly string[] => {
+    const pairs = view.pairs
+      .filter(
+        (pair) => view.haveDiverged(...pair) && view.unrelatedVolumes(...pair).length > 0 === isUnrelated,
+      )
+      .map(([one, other]) => `${one.host} and ${other.host}`);
+    return pairs.length === 0 ? [] : [`${title}: ${pairs.join('; ')} ${what}.`];
+  };
+  return [
+    ...note(false, 'Split brain', 'each have writes that the other lacks'),
+    ...note(true, 'Unrelated data', 'have no common history. Check that each has the right disk'),
+  ];
+}
+
 function divergencePlan(view: ClusterView, isComplete: boolean, keep: HostState | undefined): ClusterPlan {
-  const pairs = view.pairs.filter(([one, other]) => view.haveDiverged(one, other));
-  const split = `Split brain: ${pairs.map(([one, other]) => `${one.host} and ${other.host}`).join('; ')} each have writes that the other lacks.`;
+  const split = divergenceNotes(view);
   const steps = bringUpApart(view);
   const choice = keep === undefined ? chooseKeeper(view) : { keeper: keep, because: 'you have chosen it' };
-  if (steps.length > 0 || !isComplete || choice === undefined) return { notes: [split], steps };
+  if (steps.length > 0 || !isComplete || choice === undefined) return { notes: split, steps };
   const { keeper, because } = choice;
   const readers = closeReaders(view);
   const tests = testHandshakes(view, keeper);
-  if (tests.length > 0) return { notes: [split], steps: [...readers, ...tests] };
+  if (tests.length > 0) return { notes: split, steps: [...readers, ...tests] };
   const others = listed(losersTo(view, keeper).map(({ host }) => host));
   const chosen = `This plan keeps the data of ${keeper.host}, because ${because}. Save what you need from ${others} first, or choose otherwise with --keep HOST.`;
-  return { notes: [split, chosen], steps: [...readers, ...endDivergence(view, keeper)] };
+  return { notes: [...split, chosen], steps: [...readers, ...endDivergence(view, keeper)] };
 }
 
 /** Both try, neither has refused: the network. */

@@ -108,6 +108,13 @@ export class ClusterView {
       relations.some((wanted) => wanted === this.relation(one, other, volume)),
     );
   }
+  unrelatedVolumes(one: HostState, other: HostState): readonly number[] {
+    // The handshake calls more data unrelated than the UUIDs suggest: it looks for a common past in fewer places.
+    const refused = [refusalBetween(one, other), refusalBetween(other, one)].flatMap((refusal) =>
+      refusal?.kind === 'unrelated-data' ? [refusal.volume] : [],
+    );
+    return [...new Set([...this.volumesWhere(one, other, 'unrelated'), ...refused])];
+  }
   haveDiverged(one: HostState, other: HostState): boolean {
     const isGood = (host: HostState, volume: number): boolean => diskOf(host, volume) === DiskState.UpToDate;
     // A kernel module shows two history UUIDs only: data that look unrelated may just be much older.

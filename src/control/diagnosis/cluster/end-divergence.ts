@@ -147,11 +147,7 @@ function overwrite(
   keeper: HostState,
   sources: readonly HostState[],
 ): PlanStep {
-  // The handshake calls more data unrelated than the UUIDs suggest: it looks for a common past in fewer places.
-  const refused = [refusalBetween(loser, keeper), refusalBetween(keeper, loser)].flatMap((refusal) =>
-    refusal?.kind === 'unrelated-data' ? [refusal.volume] : [],
-  );
-  const unrelated = [...new Set([...view.volumesWhere(loser, keeper, 'unrelated'), ...refused])];
+  const unrelated = view.unrelatedVolumes(loser, keeper);
   const own = caseOf(loser);
   const common = {
     where: loser.host,
