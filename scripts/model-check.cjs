@@ -87,6 +87,9 @@ if (['rumur', 'cc'].some((program) => spawnSync(program, ['--version']).error !=
 const folder = ownFolder(fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-model-')));
 try {
   process.exitCode = main(folder, process.argv.slice(2).join(' '));
+} catch (error) {
+  console.error(`model-check: ${error.message}`);
+  process.exitCode = 2;
 } finally {
   fs.rmSync(folder, { recursive: true, force: true });
 }
