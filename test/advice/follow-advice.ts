@@ -51,6 +51,16 @@ function probe(cluster: TroubledCluster): void {
     if (node.failedWrites !== before[node.nodeId]) mustComplain(node, 'fails');
 }
 
+/** A promotion that had no answer among the faults may take effect later, when a disk that hangs is repaired. */
+function hasPromoted(faults: readonly string[], story: readonly string[]): boolean {
+  return faults.some((line) => {
+    const [, host, unanswered] =
+      /^(\w+): .*drbdadm primary (?:--force )?r0( \(refused: NaN\))?$/.exec(line) ?? [];
+    if (unanswered === undefined) return host !== undefined;
+    return story.slice(story.indexOf(line)).some((later) => later.startsWith(`${host} has flushed`));
+  });
+}
+
 class Administrator {
   private readonly gone: readonly string[];
   private readonly nodes: readonly SimulatedNode[];
@@ -159,7 +169,7 @@ class Administrator {
     const saved = cluster.flushed.filter((write) =>
       nodes.some((node) => this.isConsistent(node, [write.volume]) && cluster.holds(node, write)),
     );
-    const hadOnePrimary = !cluster.story.some((line) => /drbdadm primary (--force )?r0$/.test(line));
+    const faults = [...cluster.story];
     const before = cluster.flushed.length;
     if (!nodes.some(({ machine }) => machine.alive)) nodes[0]?.boot();
     const plans: string[] = [];
@@ -178,7 +188,7 @@ class Administrator {
     const unannounced = missing.filter((write) => !this.excused.has(write));
     if (unannounced.length > 0)
       throw new Error(`flushed writes are lost unannounced: ${JSON.stringify(unannounced)}`);
-    if (hadOnePrimary && missing.length > 0)
+    if (!hasPromoted(faults, cluster.story) && missing.length > 0)
       throw new Error('flushed writes were given up, and there was no conflict');
     return { state, rounds: plans.length, givenUp: missing.length };
   }
