@@ -73,12 +73,15 @@ export function newCurrentUuidByAdmin(device: Device, done: Settled): void {
 function rotateOnDisk(device: Device, mayGoOn: () => boolean, onRotated: () => void, done: Settled): void {
   if (!isNeededOnDisk(device)) return done(true);
   if (!isCurrentUnnamed(device)) return beginOnDisk(device, onRotated, done);
+  const remembered = currentUuidOf(device);
   rememberCurrent(device);
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {
     stored();
     if (error !== 0 || !mayGoOn()) done(false);
-    else beginOnDisk(device, onRotated, done);
+    else if (sameUuid(currentUuidOf(device), remembered)) beginOnDisk(device, onRotated, done);
+    // Another Primary has sent its new UUID meanwhile, which must not be forgotten either.
+    else rotateOnDisk(device, mayGoOn, onRotated, done);
   });
 }
 

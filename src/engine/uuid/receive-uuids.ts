@@ -6,7 +6,7 @@ import { actsAsEstablished, isStable, isSyncTarget, weakNodes } from '../facts/d
 import { servesData } from '../facts/node-data';
 import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
 import { crossedOurNewUuid, skippedUuids } from '../facts/unused-uuid';
-import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
+import { isAnnounced, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -44,7 +44,9 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
     // A sync target reports the UUID that it expects its source to have, which no disk may have stored.
     if (!has(UUID_FLAG.SYNC_TARGET) && skippedUuids(device).length === 0) noteUsed(device);
     host.actions.newUuidStored(peerDevice);
-  }
+  } else if (peerDevice.connection.now.peerRole === Role.Primary && remembers(received, device.exposedUuid))
+    // Another Primary may replace our new UUID before it has reported it.
+    host.actions.newUuidStored(peerDevice);
   noteReportedUuid(peerDevice, received);
   noteReportedBasis(peerDevice, received);
   if (crossedOurNewUuid(peerDevice, received.currentUuid))
