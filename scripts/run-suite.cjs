@@ -45,8 +45,11 @@ async function execute(name, suite, words) {
       .createInterface(child[stream])
       .on('line', (line) => tally(run, suite, stripVTControlCharacters(line)));
   }
+  let passedOn;
+  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill((passedOn = signal)));
   const closed = new Promise((resolve) => child.on('close', resolve));
-  const [status, signal] = await once(child, 'exit');
+  const [status, ownSignal] = await once(child, 'exit');
+  const signal = passedOn ?? ownSignal;
   run.status = status ?? 1;
   // A process that a test has left behind may keep the pipes open.
   await Promise.race([closed, pause(30_000, undefined, { ref: false })]);
