@@ -141,7 +141,11 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   if (older.length > 0) return only(older);
   const network = networkSteps(view);
   if (network.length > 0) return only(network);
-  if (isCopying(view)) return { notes: ['A resync or verify is under way, and ends by itself.'], steps: [] };
+  // Writes that wait for a lost host to be fenced hold up a resync of their blocks.
+  const awaitsFencing =
+    wishes.gone.length > 0 && view.hosts.some(({ resource }) => resource?.info.suspFencing);
+  if (isCopying(view) && !awaitsFencing)
+    return { notes: ['A resync or verify is under way, and ends by itself.'], steps: [] };
   if (keep === undefined && !view.hosts.some((host) => view.hasData(host))) return firstSource(view);
   const differences =
     wishes.gone.length === 0

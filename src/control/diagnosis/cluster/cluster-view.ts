@@ -75,11 +75,13 @@ export class ClusterView {
   /** The host from which this one is being overwritten: its own UUIDs are of the past. */
   sourceOf(host: HostState, volume: number): HostState | undefined {
     if (diskOf(host, volume) !== DiskState.Inconsistent) return undefined;
-    return this.others(host).find((other) => {
+    const sources = this.others(host).filter((other) => {
       const replication = connectionTo(host, other)?.peerDevices.find((one) => one.volume === volume)?.info
         .replication;
       return replication === ReplicationState.SyncTarget || replication === ReplicationState.PausedSyncT;
     });
+    // An Inconsistent source may itself be overwritten.
+    return sources.find((other) => diskOf(other, volume) !== DiskState.Inconsistent) ?? sources[0];
   }
   /** Undefined where it has no data, or that is not known. */
   data(host: HostState, volume: number): Generation | undefined {

@@ -95,7 +95,18 @@ const conversion = (host: HostState, name: string, volumes: readonly number[]): 
 export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
   const subject = caseOf(host);
   const missing = subject === undefined ? [] : missingParts(subject);
-  if (blankVolumes(host).length > 0 || (subject !== undefined && missing.length === 0)) return [];
+  if (subject !== undefined && missing.length === 0) return [];
+  const isUnreadable = view.volumes.some((volume) => storedOf(host, volume) === 'unreadable');
+  const repair = isUnreadable && {
+    first: `repair or replace the disk of ${host.host}, which cannot be read`,
+  };
+  // New meta-data come first, and are offered only when every disk has been read.
+  const look = {
+    where: host.host,
+    command: drbdadm('why', view.name),
+    effect: 'shows its state; changes nothing',
+  };
+  if (blankVolumes(host).length > 0) return repair ? [{ ...look, ...repair }] : [];
   const hold = subject === undefined ? host.pacemaker?.keptDown : undefined;
   if (hold !== undefined) return [{ ...releaseStep(hold), where: host.host }];
   const lower = host.configured?.lower?.name;
@@ -107,11 +118,10 @@ export function start(view: ClusterView, host: HostState): readonly PlanStep[] {
         effect: `starts the resource, which needs ${lower} as Primary. If a cluster manager runs ${lower}, leave that to it`,
       },
     ];
-  const isUnreadable = view.volumes.some((volume) => storedOf(host, volume) === 'unreadable');
   return [
     {
       where: host.host,
-      ...(isUnreadable && { first: `repair or replace the disk of ${host.host}, which cannot be read` }),
+      ...repair,
       ...conversion(host, view.name, view.volumes),
       command: drbdadm(subject === undefined ? 'up' : 'adjust', view.name),
       effect: subject === undefined ? 'starts the resource' : `starts ${listed(missing)}`,
