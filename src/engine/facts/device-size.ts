@@ -61,9 +61,10 @@ export function determineSize(device: Device, assumePeerHasSpace = false, agreed
   const { backing } = device;
   if (backing === undefined) return device.size;
   const user = device.diskOptions?.size ?? 0;
-  // A size from a handshake that was aborted is not stored yet.
-  const inUse =
-    device.now.disk >= DiskState.Outdated || device.peerDevices.some(sharesData) ? device.size : 0;
+  // A size from a handshake that was aborted is not stored yet, and a disk that has failed cannot store it.
+  const keepsSize =
+    device.now.disk >= DiskState.Outdated || backing.leaving || device.peerDevices.some(sharesData);
+  const inUse = keepsSize ? device.size : 0;
   const effectiveSize = Math.max(
     backing.sizeToPersist ?? backing.superblock.effectiveSize,
     inUse,
