@@ -109,7 +109,10 @@ function countVoters(input: QuorumInput): QuorumCounts {
   // A peer below UpToDate gives a diskless node no quorum while a disk is missing: its stored vote may be for that disk.
   const isSilent = ({ connected, allowRemoteRead, pdsk }: QuorumPeer): boolean =>
     connected && allowRemoteRead && pdsk > DiskState.Diskless && pdsk !== DiskState.UpToDate;
-  const silent = hasDisk || input.quorumNow || counts.unknown === 0 ? 0 : input.peers.filter(isSilent).length;
+  // A disk that is being attached or detached is missing, too: we may not know its UUIDs.
+  const isMissing = (peer: QuorumPeer): boolean => isSilent(peer) && peer.pdsk < DiskState.Inconsistent;
+  const seesAllDisks = counts.unknown === 0 && !input.peers.some(isMissing);
+  const silent = hasDisk || input.quorumNow || seesAllDisks ? 0 : input.peers.filter(isSilent).length;
   return { ...counts, present: counts.present - silent, unknown: counts.unknown + silent };
 }
 

@@ -1309,3 +1309,23 @@ test.each([7, 8, 9, 10, 11, 12, 13, 14, 15, 16])(
     expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
   },
 );
+
+describe('a disk that went on alone returns, and attaches slowly: the diskless node is not promoted on the older disk meanwhile', () => {
+  const goesOnAlone =
+    'slow-attach a 3000; power-off a; up a, until change 13; wait, 0.43 ms; crash c, until change 9; power-off b,; up b, until disk-operation 4; crash c,; write,';
+  test.each([
+    'refuse-writes a; power-off a; up a, until change 3; wait, 0.071 ms; mend a',
+    'refuse-writes a; power-off a; up a, 600 ms; mend a',
+    'refuse-writes a; power-off a; up a; mend a',
+  ])('%s', (steps) => {
+    const history = [...(layouts.get('tiebreaker-linstor') ?? []), goesOnAlone, steps];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  });
+});
+
+test('a disk that fails before it has stored a larger size does not hold a new disk to the former one', () => {
+  const steps =
+    'manager b; volumes 2; slow-disk a 10,; slow-disk b 17,; wait; reset c a, until disk-operation 14; write,; power-off b, until disk-operation 1; up b,; power-off b,; power-off c, until disk-operation 9; resize a,; wait; wait, until disk-operation 3; up c, until disk-operation 6; up b, until change 14; refuse-writes a, until change 2; replace c';
+  const history = [...(layouts.get('three-disks') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
