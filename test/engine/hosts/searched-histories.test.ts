@@ -1329,3 +1329,12 @@ test('a disk that fails before it has stored a larger size does not hold a new d
   const history = [...(layouts.get('three-disks') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test.each(['two-disks-client', 'two-disks-client-io-error'])(
+  'a write that its only disk has dropped is resent, also if that disk returns after one that it has resynced (%s)',
+  (layout) => {
+    const steps =
+      'luck 3; no-take-over; slow-disk a 1.7,; slow-disk b 0.98,; write; reset c b, until change 11; reset b c, until disk-operation 3; pull a, until change 1; mend a';
+    expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
+  },
+);

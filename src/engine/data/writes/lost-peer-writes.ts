@@ -2,7 +2,7 @@
 import { DiskState } from '../../../control/contract/states';
 import { isConnected } from '../../facts/derived';
 import { ceases } from '../../facts/transitions';
-import { hasUnflushed, isElsewhere } from '../../facts/unflushed-writes';
+import { hasUnflushed } from '../../facts/unflushed-writes';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
@@ -12,7 +12,7 @@ import { lookAtFlushes } from './app-flush';
 import { retire, settle } from './complete-write';
 import { someWrite, writesOf } from './logged-writes';
 import { noteLostCopies } from './own-cache';
-import { resendFrom } from './retained-data';
+import { isOnlyKeptCopy, resendFrom } from './retained-data';
 import { type PeerDeviceChange } from '../../model/state-change';
 
 /** Treats every write that is not yet durable on the peer as failed there. When I/O resumes, this can come before `connectionLost`. */
@@ -28,10 +28,6 @@ export function loseRequests(connection: Connection, areResent = false): void {
   lookAtFlushes(resource);
 }
 
-/** No UpToDate disk is known to have this retained write. One that returned since may have been resynced by a peer that lost its cache. */
-const isOnlyKeptCopy = (request: WriteRequest, lost: Connection): boolean =>
-  request.keeps && !isElsewhere(request.device, lost, request.okMask & request.sentMask);
-
 /** The completed writes that these peers have not made durable are resent. All that have not completed restart after them. */
 export function writeAgain(resource: Resource, lost: readonly Connection[]): void {
   const owed = bitsOf(lost);
@@ -43,7 +39,7 @@ export function writeAgain(resource: Resource, lost: readonly Connection[]): voi
 
 export function losePart(connection: Connection, request: WriteRequest): void {
   const bit = bitOf(connection.peerNodeId);
-  if (request.completed && (request.barrierMask & bit) !== 0 && !isElsewhere(request.device, connection))
+  if (request.completed && (request.barrierMask & bit) !== 0 && isOnlyKeptCopy(request, connection))
     resendFrom(request);
   // The peer may have resynced its older block to a sync target that had the write. The restart follows the UUID that excludes the peer.
   const mayBeUndone = (request.pendingMask & bit) !== 0 && (request.targetMask & ~bit) !== 0;

@@ -104,12 +104,16 @@ export function noteRepeated(request: WriteRequest): void {
   request.repeats = request.device.io.isResending = true;
 }
 
+/** No UpToDate disk is known to have this retained write. One that returned since may have been resynced by a peer that lost its cache. */
+export const isOnlyKeptCopy = (request: WriteRequest, lost: Connection): boolean =>
+  request.keeps && !isElsewhere(request.device, lost, request.okMask & request.sentMask);
+
 /** The peer had acknowledged the write, but its disk failed before the flush. */
 export function peerLostWrite(connection: Connection, request: WriteRequest): void {
   const { device } = request;
-  if (request.stage !== 'completed' || isElsewhere(device, connection)) return;
-  if (request.keeps) resendFrom(request);
-  else noteDroppedWrite(device);
+  if (request.stage !== 'completed') return;
+  if (isOnlyKeptCopy(request, connection)) resendFrom(request);
+  else if (!isElsewhere(device, connection)) noteDroppedWrite(device);
 }
 
 /** This write and all later ones are resent as soon as a disk is available. False: that was decided before, or it is not retained. */
