@@ -1,7 +1,7 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
 import { type OpenerIdentity } from '../application-io';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
-import { type Scheduler, type TimerHandle } from '../ports';
+import { type ErrnoCode, type Scheduler, type TimerHandle } from '../ports';
 import { SingleTask } from '../single-task';
 import { IntervalSet } from './interval-set';
 import { type Connection, type PeerDevice } from './objects';
@@ -218,6 +218,8 @@ export class PeerDeviceIo {
   /** Requests of the peer that are not answered. */
   unacked = 0;
   readonly repliesOut = new SentReplies<PeerRead>();
+  /** Its writes that wait for a flush (late-writes.ts). */
+  readonly lateWrites: ((error: ErrnoCode) => void)[] = [];
 
   /** The running resync, or the last one. */
   resync: ResyncRun | undefined;

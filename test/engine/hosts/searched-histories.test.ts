@@ -1338,3 +1338,12 @@ test.each(['two-disks-client', 'two-disks-client-io-error'])(
     expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
   },
 );
+
+test.each([2, 3])(
+  'what the next Primary has read of a late write of a demoted one survives the loss of that cache (%i)',
+  (change) => {
+    const steps = `luck 83270; load seed=484 writers=4 burst=6 later=2 think=10 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=40 scatter=0 scattered=1; slow-disk a 15,; slow-disk b 38,; wait, 0.25 ms; refuse-writes a,; detach a, until disk-operation 2; mend a,; slow-disk a 8.2,; wait, until disk-operation 13; attach a, until disk-operation 20; reset a b, until change ${change}; down c, until change 14; refuse-writes b`;
+    const history = [...(layouts.get('two-disks-client') ?? []), steps];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);

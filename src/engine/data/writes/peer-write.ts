@@ -16,7 +16,7 @@ import { noteHeldBlocks, presentBasis } from '../../out-of-sync/bitmap-basis';
 import { clearByReport, clearProvisional, clearWritten } from '../../out-of-sync/clear-bits';
 import { noteWritesInDoubt } from '../../out-of-sync/peer-data';
 import { takesOurBits } from '../../out-of-sync/set-bits';
-import { type DiskWaiter, type ErrnoCode, type Retained } from '../../ports';
+import { type DiskWaiter, type ErrnoCode, flushFailed, type Retained } from '../../ports';
 import { sendOutOfSync } from '../../send/packet-sender';
 import { notePosition } from '../../state/peer-reports';
 import { type BlockRequest, sendAck } from '../block-packets';
@@ -24,6 +24,7 @@ import { noteOverwritten, wakeConflicts } from '../conflicts';
 import { handleWriteError } from '../disk/disk-errors';
 import { type LocalWrite, writeLocally } from '../disk/local-write';
 import { releaseBuffer, takeBuffer } from './receive-buffers';
+import { flushLateWrite, isLate } from './late-writes';
 import { finishEpochs } from './receive-epochs';
 
 export interface ReceivedWrite extends BlockRequest {
@@ -152,6 +153,10 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   }
 
   onDiskDone(error: ErrnoCode): void {
+    if (error !== 0 || this.fua || this.backing.aborted || !isLate(this.peerDevice)) return this.end(error);
+    flushLateWrite(this.peerDevice, this.backing, (result) => this.end(flushFailed(result) ? result : 0));
+  }
+  private end(error: ErrnoCode): void {
     if (error === 0 && !this.backing.aborted) return this.finish('written');
     handleWriteError(this.peerDevice.device, 'drbd_endio_write_sec_final', this);
     this.finish('failed');
