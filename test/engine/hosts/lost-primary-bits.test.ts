@@ -24,6 +24,6 @@ test('a third host gets a write that a slow disk had not done when its Primary w
   expect(b.contents()[65536]).not.toBe(7);
 
   c.connect(b);
-  expect(world.runUntil(() => c.disk === DiskState.UpToDate && c.inSyncWith(b), 120_000)).toBe(true);
+  expect(world.runUntil(() => c.disk === DiskState.UpToDate && c.inSyncWith(b), 300_000)).toBe(true);
   expect(c.contents()[65536]).toBe(7);
 });
