@@ -7,7 +7,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { absentNodes } from '../disk/superblock-writer';
 import { relationTo, sameUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';
-import { hasNode } from '../node-mask';
+import { hasNode, NO_NODES } from '../node-mask';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import {
   currentUuidOf,
@@ -48,6 +48,14 @@ export const votesByOurReport = ({ resource, device, connection, now, reportedDi
   connection.now.peerRole === Role.Secondary &&
   reportedDisk !== DiskState.UpToDate;
 
+/** The peer's UUID may come from a Primary that we are connected to, whose own report is still on its way. We must not drop it for that. */
+const followsOurPrimary = (peer: PeerDevice): boolean =>
+  !peerSays(peer, UUID_FLAG.STABLE) &&
+  peer.resource.connections.some(
+    ({ now, peerNodeId }) =>
+      now.peerRole === Role.Primary && hasNode(peer.uuids?.nodeMask ?? NO_NODES, peerNodeId),
+  );
+
 /** The UUID that the stored vote should hold now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
@@ -63,8 +71,10 @@ export function uuidToVoteFor(device: Device): bigint {
   if (primary !== undefined) return uuidOfWrites(primary) || vote.uuid;
   const isInUse = (peer: PeerDevice): boolean =>
     peer.session.peerQuorate || isOrBecomesSyncTarget(peer.now.repl);
+  const mayReplaceVote = (peer: PeerDevice): boolean =>
+    isInUse(peer) && !followsOurPrimary(peer) && (knowsVote(peer) || isVoteVoid(device));
   const isNewer = (peer: PeerDevice): boolean =>
-    servesData(peer) && (vote.uuid === 0n || (isInUse(peer) && (knowsVote(peer) || isVoteVoid(device))));
+    servesData(peer) && (vote.uuid === 0n || mayReplaceVote(peer));
   const peers = peerDevices.filter(isNewer);
   // They may not see each other, and one may have our vote on behalf of a Primary that we do not reach.
   const newest = peers.find(({ peerUuid }) => !peers.some((other) => hasNewerUuidThan(other, peerUuid)));

@@ -1347,3 +1347,10 @@ test.each([2, 3])(
     expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
   },
 );
+
+test('a node without its disk keeps a Primary whose new UUID it learns from a peer first', () => {
+  const steps =
+    'lag e b 190 data,; lag e c 170 data,; lag e d 120 data,; wait; half-reset c e, until disk-operation 3; pull d, until disk-operation 4; half-reset a d, until change 13; mend d';
+  const history = [...(layouts.get('four-disks-client') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
