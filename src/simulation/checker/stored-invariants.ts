@@ -44,7 +44,9 @@ export function brokenBy(
     // An unflushed write may be lost with the caches that had it.
     if (!disks.some(({ hasWrite }) => hasWrite)) return isFlushed ? 'is on no stable storage' : undefined;
     // The same if only a sync target still has it. The disk that has acknowledged it must have the newer UUID all the same.
-    const isLost = !isFlushed && !disks.some((disk) => disk.hasWrite && saysUpToDate(disk));
+    // Zeros do not show that a disk has got the write: it may have had them all along.
+    const isShown = write.bytes !== undefined && disks.some((disk) => disk.hasWrite && saysUpToDate(disk));
+    const isLost = !isFlushed && !isShown;
     const asAcknowledged = disks.map((disk) =>
       isLost && excused.includes(disk.node) ? { ...disk, hasWrite: true } : disk,
     );

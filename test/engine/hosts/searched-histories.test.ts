@@ -1354,3 +1354,10 @@ test('a node without its disk keeps a Primary whose new UUID it learns from a pe
   const history = [...(layouts.get('four-disks-client') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a failed disk that has zeros by chance does not count as the copy of a discard that another one has dropped', () => {
+  const steps =
+    'luck 16311; load seed=95 writers=8 burst=6 later=2 zeros=0.2 sectors=40; wait, 0.11 ms; refuse-writes a, until disk-operation 19; reset a b,; reset c b, until change 5; wait, 23 ms; wait, until disk-operation 1; pull c';
+  const history = [...(layouts.get('three-disks-linstor') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
