@@ -136,8 +136,9 @@ export class SameData {
     if (this.hasMissedPromotion) this.giveUp(MISSED_PROMOTION);
     for (const peer of resource.connections) {
       if (peer.now.peerRole === Role.Primary) this.giveUp(`${peer.name} was promoted meanwhile`);
-      // A node that has taken its role back cannot connect to another Primary, and learns of it only by the refusal.
+      // A node that has taken its role back cannot connect to its successor, and learns of it only by the refusal.
       if (peer.refusal?.kind === 'two-primaries') this.giveUp('a peer was promoted meanwhile');
+      if (peer.refusal?.kind === 'primary-is-older') this.giveUp('a peer has newer data');
       if (hasDiverged(peer)) this.giveUp('a peer has different data');
     }
     for (const device of resource.devices) {

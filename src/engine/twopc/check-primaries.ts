@@ -3,6 +3,7 @@ import { StateCode } from '../../control/contract/codes';
 import { DiskState } from '../../control/contract/states';
 import { isOpenReadOnly } from '../facts/derived';
 import { type Connection, ownNode, type Resource } from '../model/objects';
+import { noteRefusal } from '../model/refusals';
 import { type ClusterChange, type ClusterOutcome } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, type NodeMask, nodesIn } from '../node-mask';
 
@@ -23,6 +24,14 @@ export function checkPrimaries(resource: Resource, change: ClusterChange, outcom
   if (hasNode(outcome.primaryNodes, resource.nodeId) && diskful) return StateCode.WeaklyConnected;
   const serving = resource.connections.filter(({ peerNodeId }) => hasNode(servers, peerNodeId));
   return serving.every(allowsTwo) ? StateCode.ClusterWideSuccess : StateCode.TwoPrimaries;
+}
+
+/** A peer does not say why it refuses our connect, but its reply names the Primaries of its cluster. */
+export function noteOtherPrimary(joining: Connection, primaryNodes: NodeMask): void {
+  const { resource } = joining;
+  const hasOther = (primaryNodes & ~ownNode(resource)) !== NO_NODES;
+  if (hasOther && resource.isPrimary && !resource.connections.some(allowsTwo))
+    noteRefusal(joining, { kind: 'two-primaries' });
 }
 
 /** Adds this node to the Primaries. If it has access to data, the nodes outside `reachable` will miss its writes. */

@@ -27,7 +27,7 @@ import { type TimerHandle } from '../ports';
 import { requestPing } from '../send/keep-alive';
 import { isDiskfulPrimary, largestSize, maximumSize } from '../size/cluster-resize';
 import { changeState } from '../state/transaction';
-import { addOwnPrimary, checkPrimaries } from './check-primaries';
+import { addOwnPrimary, checkPrimaries, noteOtherPrimary } from './check-primaries';
 import { isClusterWide, localLast } from './cluster-change';
 import { ownTurn, restAfterConnect } from './connect-turns';
 import { beginHandshake, endSession, isComparing84 } from './exchange';
@@ -208,6 +208,7 @@ class Coordinator implements LocalTransaction {
     const { name, peerNodeId } = connection;
     if (vote === 'no')
       this.infoTexts.push(`Declined by peer ${name} (id: ${peerNodeId}), see the kernel log there\n`);
+    if (vote === 'no' && connection === this.joining) noteOtherPrimary(connection, reply.primaryNodes);
     this.evaluate();
   }
   /** A neighbour is gone that had yet to reply, or that is to be connected (engine.md 7.4). */
