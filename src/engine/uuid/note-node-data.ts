@@ -9,7 +9,7 @@ import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { hasOwnData, isDiskAbsent } from '../facts/node-data';
 import { mayHaveEndedResync } from '../facts/absent-disk';
 import { superblockOf } from '../model/meta-data';
-import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
+import { type Device, type PeerDevice, type PeerDeviceState, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { hasNode, nodesOf, NO_NODES, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
@@ -38,6 +38,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       mayEndResyncUnasked(change, peer)
     )
       device.known.mayBeOnCurrent |= bit;
+    if (isLoweredAfterRefusal(change, peer)) needUuidWithout(peer.peerDevice);
     if (mayRecover(peer)) device.known.keepRefusing &= ~bit;
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
@@ -206,13 +207,28 @@ export function noteCompletedWrite(device: Device, isOnOwnDisk: boolean): void {
  */
 export function noteRefusedWrite(peer: PeerDevice, { stage, keeps }: WriteRequest): void {
   const { device, now, peerNodeId } = peer;
-  const isBelowUpToDate = now.pdsk >= DiskState.Inconsistent && now.pdsk < DiskState.UpToDate;
-  if (isBelowUpToDate && (!hasNode(device.known.keepRefusing, peerNodeId) || isSyncSource(now.repl))) {
-    device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
-    device.newUuid.need();
-  }
+  if (isBelowUpToDate(now) && (!hasNode(device.known.keepRefusing, peerNodeId) || isSyncSource(now.repl)))
+    needUuidWithout(peer);
   device.known.keepRefusing |= nodeBit(peerNodeId);
   peer.refusedWrite = stage === 'completed' && !keeps ? 'completed' : (peer.refusedWrite ?? 'in-flight');
+}
+
+/** The peer's P_NEG_ACK has overtaken an earlier report, which says nothing of the failure. Writes now complete without that disk. */
+const isLoweredAfterRefusal = (
+  change: StateChange,
+  { peerDevice, old, new: now }: PeerDeviceChange,
+): boolean =>
+  change.new.role === Role.Primary &&
+  peerDevice.refusedWrite !== undefined &&
+  old.pdsk === DiskState.UpToDate &&
+  isBelowUpToDate(now);
+
+const isBelowUpToDate = ({ pdsk }: PeerDeviceState): boolean =>
+  pdsk >= DiskState.Inconsistent && pdsk < DiskState.UpToDate;
+
+function needUuidWithout({ device, peerNodeId }: PeerDevice): void {
+  device.known.mayBeOnCurrent |= nodeBit(peerNodeId);
+  device.newUuid.need();
 }
 
 /** After `followOwnCache`, which has to know whether the disk that is UpToDate again had refused a completed write. */
