@@ -130,7 +130,12 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   const { resource, link } = connection;
   const lost = resource.connectionTo(packet.nodeId);
   // Handling this packet during a handshake would need a feature that we do not offer.
-  if (lost === undefined || connection.now.cstate !== ConnectionState.Connected) return;
+  if (connection.now.cstate !== ConnectionState.Connected) return;
+  if (lost === undefined) {
+    // Our position in that Primary's writes was deleted with its connection.
+    settle(connection);
+    return letPeerCompare(connection);
+  }
   const { attempt } = link;
   link.pauseData();
   const isOver = (): boolean => link.attempt !== attempt || !link.up;
