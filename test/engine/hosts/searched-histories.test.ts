@@ -1361,3 +1361,23 @@ test('a failed disk that has zeros by chance does not count as the copy of a dis
   const history = [...(layouts.get('three-disks-linstor') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a disk whose refusals overtake its report that it is Consistent is left behind with a new current UUID', () => {
+  const steps =
+    'lag b a 210 data,; refuse-writes a; refuse-writes b; mend a; mend b; slow-disk b 4.6,; kill c, until change 1; refuse-writes b, until disk-operation 4; up c';
+  const history = [...(layouts.get('tiebreaker') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
+
+test("a node that has deleted a lost Primary's connection does not wait for positions in its writes", () => {
+  const steps = 'lag a b 200 data,; wait, 0.066 ms; down b,; kill c';
+  const history = [...(layouts.get('two-disks-client-both') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
+
+test('the next flush fails for the lost cache of an attaching disk, although a peer has returned meanwhile', () => {
+  const steps =
+    'load seed=423 writers=8 burst=16 later=0 think=10 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=0 scatter=0 scattered=1; wait, until disk-operation 2; power-off c, until disk-operation 13; up c, until change 1; refuse-writes a,; refuse-writes c, until disk-operation 2; wait, 0.78 ms; mend a,; pull b, until disk-operation 2; reload b, until disk-operation 9; mend b';
+  const history = [...(layouts.get('tiebreaker') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});

@@ -98,7 +98,12 @@ const leavesWithOnlyCopy = (node: DeviceChange): boolean =>
   !hasAccessibleData(node, 'new') &&
   mayPeersLackWrites(node.device);
 
-/** Decides after each state change whether the next flush must fail. Not with an UpToDate peer: it has all completed writes. */
+/** An UpToDate peer has all completed writes. That is no help if it has returned during an attach that makes our disk UpToDate as it is. */
+const isServedByPeer = ({ new: now, peers }: DeviceChange): boolean =>
+  now.disk !== DiskState.UpToDate &&
+  peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.peerDevice.refusedWrite === undefined);
+
+/** Decides after each state change whether the next flush must fail. */
 export function followOwnCache(node: DeviceChange): void {
   const { device, old, new: now, peers } = node;
   const { io, resource } = device;
@@ -115,11 +120,7 @@ export function followOwnCache(node: DeviceChange): void {
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
   if (isGone && hasKeptCache(device)) io.cachedOn = undefined;
-  if (
-    (isAttached || isGone) &&
-    io.flushFails !== 'once' &&
-    !peers.some((peer) => peer.new.pdsk === DiskState.UpToDate && peer.peerDevice.refusedWrite === undefined)
-  ) {
+  if ((isAttached || isGone) && io.flushFails !== 'once' && !isServedByPeer(node)) {
     if (mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device)))
       failNextFlush(device, isAttached ? 'once' : 'unless-found');
     else io.flushFails = undefined;
