@@ -268,10 +268,11 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (error: Err
 }
 const demandsFullSync = ({ flags }: PeerSlot09): boolean => (flags & PeerFlag.FULL_SYNC) !== 0;
 
-/** Loading the bitmap can take long, and a peer may have got quorum with our vote meanwhile. */
+/** Loading the bitmap can take long. Meanwhile a peer may have got quorum with our vote, or returned without knowing our unused UUID. */
 const toNegotiating = (device: Device, { superblock }: BackingDevice): ClusterChange => ({
   ...diskChange(device, DiskState.Negotiating, 'attach'),
-  edit: () => {
+  edit: (phase) => {
+    if (phase === 'prepare' && device.now.disk === DiskState.Attaching) takeBackOnAttach(device);
     doubtAbsentPeers(device, superblock);
     loadQuorum(device, superblock);
     noteUnseenDisk(device);

@@ -89,7 +89,8 @@ function finishDeviceFlags(change: StateChange, node: DeviceChange): void {
   const isShared = sharesCurrentUuid(change, node);
   const isOutdated = getsOutdated(node);
   if (isShared || isOutdated) takeBackUnstored(device);
-  if (isShared) forgetUnusedOnDisk(device);
+  // Peers learn the UUID of an attaching disk only when it negotiates.
+  if (isShared && node.new.disk !== DiskState.Attaching) forgetUnusedOnDisk(device);
   if (isOutdated) noteOutdatedFromAfar(device.resource, change.new.farPrimaries);
 }
 
