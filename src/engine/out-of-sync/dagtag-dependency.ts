@@ -1,11 +1,9 @@
 /** Which writes of a Primary a resync or verify request depends on (wire-protocol.md 12). */
 import { ConnectionState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
-import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
-import { reconnect } from '../model/packet-handler';
 import { type ResyncRequest } from '../model/resync-run';
-import { overlap } from '../model/sector-range';
+import { overlap, type SectorRange } from '../model/sector-range';
 
 export interface DagtagDependency {
   readonly nodeId: number;
@@ -51,7 +49,7 @@ export function verifiedPosition(peerDevice: PeerDevice): DagtagDependency {
   return primary !== undefined && second === undefined ? positionIn(primary) : NONE;
 }
 
-const sentWith = new WeakMap<ResyncRequest, DagtagDependency>();
+const sentWith = new WeakMap<SectorRange, DagtagDependency>();
 
 /** Records and returns the position that the source has to wait for, as the request is sent. */
 export function noteDependency(request: ResyncRequest): DagtagDependency {
@@ -60,24 +58,15 @@ export function noteDependency(request: ResyncRequest): DagtagDependency {
   return found;
 }
 
-/**
- * The Primary was restarted, so our position in its old write stream may be beyond its new one. A source that we asked to wait for that
- * position would wait until the Primary has written as much, so we reconnect to it and repeat the requests.
- */
-export function positionWentBack(primary: Connection, position: number): void {
-  const { resource } = primary;
-  const isBeyond = (request: ResyncRequest): boolean => {
-    const { nodeId, dagtag } = sentWith.get(request) ?? NONE;
-    return nodeId === primary.peerNodeId && dagtag > position;
-  };
-  for (const connection of resource.connections) {
-    if (connection === primary || !openRequests(connection).some(isBeyond)) continue;
-    logLine(connection, 'info', `'${primary.name}' was restarted, asking again for what depends on it.`);
-    reconnect(connection);
-  }
+/** The same for a verify request. Until the Primary has named a position on this connection, ours may be from before its restart. */
+export function noteVerifyDependency(peer: PeerDevice, request: SectorRange): DagtagDependency {
+  const position = verifiedPosition(peer);
+  const found = peer.resource.connectionTo(position.nodeId)?.receivedDagtag === false ? NONE : position;
+  sentWith.set(request, found);
+  return found;
 }
-const openRequests = ({ now, peerDevices }: Connection): ResyncRequest[] =>
-  now.cstate === ConnectionState.Connected ? peerDevices.flatMap(({ io }) => io.resyncRequests.all()) : [];
+
+export const dependencyOf = (request: SectorRange): DagtagDependency => sentWith.get(request) ?? NONE;
 
 const isConnectedPrimary = ({ now }: Connection): boolean =>
   now.cstate === ConnectionState.Connected && now.peerRole === Role.Primary;

@@ -1381,3 +1381,21 @@ test('the next flush fails for the lost cache of an attaching disk, although a p
   const history = [...(layouts.get('tiebreaker') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test.each(['heal a b', 'heal b c'])(
+  'a replaced Primary withdraws the unused UUID of a disk that was attaching when its peer returned (%s)',
+  (heal) => {
+    const steps = `manager b; slow-attach b 8400; lag b a 16 data,; lag b c 16 data,; fail b, 0.56 ms; isolate b; mend b,; ${heal}`;
+    const history = [...(layouts.get('three-disks') ?? []), steps];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);
+
+test.each(['', 'lag a b 400 data,;'])(
+  "a verify between Secondaries ends, although the Primary's restart takes its position back (%s)",
+  (lag) => {
+    const steps = `${lag} lag a d 60 data,; lag d a 60 data,; write; write; throttle 400; verify a b, 500 ms; wait, 1 ms; reload d`;
+    const history = [...(layouts.get('three-disks-client') ?? []), steps];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);

@@ -13,7 +13,7 @@ import { type Device, type PeerDevice } from '../../model/objects';
 import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../../model/rate-controller';
 import { rateSettings } from '../../model/resync-run';
 import { type SectorRange } from '../../model/sector-range';
-import { usesDagtags, verifiedPosition } from '../../out-of-sync/dagtag-dependency';
+import { noteVerifyDependency, usesDagtags } from '../../out-of-sync/dagtag-dependency';
 import { type TimerHandle, type TimerWaiter } from '../../ports';
 import { nextSequence } from '../../send/packet-sender';
 import { setState } from '../../state/transaction';
@@ -127,7 +127,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.inFlight += block.sectors;
     peerDevice.io.countPending(1);
     const common = fieldsOf(peerDevice, withSyncId(peerDevice, block));
-    const { nodeId, dagtag } = verifiedPosition(peerDevice);
+    const { nodeId, dagtag } = noteVerifyDependency(peerDevice, block);
     if (usesDagtags(peerDevice))
       connection.link.sendData({ type: 'P_OV_DAGTAG_REQ', ...common, dagtagNodeId: nodeId, dagtag });
     else connection.link.sendData({ type: 'P_OV_REQUEST', ...common });

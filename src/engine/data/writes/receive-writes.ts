@@ -22,7 +22,7 @@ import {
   reconnectBecause,
 } from '../../model/packet-handler';
 import { type SectorRange } from '../../model/sector-range';
-import { positionWentBack } from '../../out-of-sync/dagtag-dependency';
+import { positionWentBack } from '../restarted-primary';
 import { reconcile } from '../../reconcile/reconcile';
 import { forgetSentDagtag, sendOutOfSync } from '../../send/packet-sender';
 import { noteRecentWrite } from '../../send/transfer-log';
