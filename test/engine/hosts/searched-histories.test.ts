@@ -1399,3 +1399,10 @@ test.each(['', 'lag a b 400 data,;'])(
     expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
   },
 );
+
+test('what a Primary reads from a peer while its disk is Consistent stays when that disk is UpToDate', () => {
+  const steps =
+    'slow-disk a 3.2,; lag b a 0.2 data,; lag b c 1.4,; jitter b c 1.2,; wait, 1.6 ms; lag a b 18 data,; lag a c 18 data,; refuse-writes a,; pull b; mend a,; wait, 180 ms; mend b,; slow-disk b 2.9,';
+  const history = [...(layouts.get('two-disks-client-io-error') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});

@@ -63,9 +63,15 @@ function differsFromUs(peer: PeerDevice, { sector, sectors }: SectorRange): bool
   return outOfSyncBits(peer) > 0 && hasBitsIn(peer, sector, sectors);
 }
 
+/** Our disk serves no read yet, but may become UpToDate as it is. */
+const isUndecided = ({ now }: Device): boolean => now.disk === DiskState.Consistent;
+
 export function copiesMayDiffer(device: Device, range: SectorRange): boolean {
-  const differs = hasOwnData(device) ? differsFromUs : differsFromServers;
-  return device.peerDevices.some((peer) => servesData(peer) && differs(peer, range)) && isSolePrimary(device);
+  const differs = (peer: PeerDevice): boolean =>
+    hasOwnData(device)
+      ? differsFromUs(peer, range)
+      : differsFromServers(peer) || (isUndecided(device) && differsFromUs(peer, range));
+  return device.peerDevices.some((peer) => servesData(peer) && differs(peer)) && isSolePrimary(device);
 }
 
 /** The sectors in which some copy is not `data`. */
@@ -134,7 +140,7 @@ function readAllCopies(request: ReadRequest, done: (copies: (Uint8Array | undefi
   const servers = (): PeerDevice[] => device.peerDevices.filter(servesData);
   const withPeers = (...own: (Uint8Array | undefined)[]): void =>
     readPeerCopies(device, request, servers, (copies) => done([...own, ...copies.values()]));
-  if (backing === undefined) return withPeers();
+  if (backing === undefined) return isUndecided(device) ? withPeers(undefined) : withPeers();
   readOwnCopy(backing, sector, new Uint8Array(into.length), (own) => {
     if (own === undefined) handleReadError(device, backing, request);
     withPeers(own);
