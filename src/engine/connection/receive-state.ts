@@ -293,8 +293,8 @@ function wantsHandshake(peerDevice: PeerDevice, announced: PeerState, connecting
   if (now.repl !== ReplicationState.Established) return now.repl === ReplicationState.Off;
   // A late report of a full sync that we started too is ignored: another source may have finished it for us already.
   if (isStartingSync(announced.conn) && !session.startUnanswered) return true;
-  // A peer that we still take for Diskless: both attached at the same moment, so neither had a disk to negotiate with.
-  return isAttachUnderWay(peerDevice, announced) || now.pdsk === DiskState.Diskless;
+  // A peer that we still take for Diskless or Attaching: both attached at the same moment, so neither had a disk to negotiate with.
+  return isAttachUnderWay(peerDevice, announced) || now.pdsk <= DiskState.Attaching;
 }
 
 /** Inside the connect transaction the result is staged until the commit (5.4). */

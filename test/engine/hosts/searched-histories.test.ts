@@ -1406,3 +1406,10 @@ test('what a Primary reads from a peer while its disk is Consistent stays when t
   const history = [...(layouts.get('two-disks-client-io-error') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a disk that attaches while the Primary seems to be Attaching is compared with its disk', () => {
+  const steps =
+    'manager b; slow-disk a 11,; fail b, until change 1; fail a, 420 ms; mend b,; slow-disk b 99,; wait, until change 4; mend a';
+  const history = [...(layouts.get('tiebreaker-linstor') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
