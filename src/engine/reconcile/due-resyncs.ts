@@ -163,7 +163,10 @@ function dueByDisks(device: Device): DueResync[] {
   const { isPrimary } = device.resource;
   if (ahead !== undefined) {
     const soon = unlessHeld(PATIENCE_WITHOUT_OFFER);
-    if (device.peerDevices.some(isDisklessPrimary)) return due('find-source', ahead, soon);
+    const primary = device.peerDevices.find(isDisklessPrimary);
+    // A resync to an earlier UUID than the Primary's ends as Outdated. That makes the Primary create another, and so on.
+    const isCurrent = sources.every((source) => reportsUuid(source, primary?.peerUuid ?? 0n));
+    if (primary !== undefined) return due('find-source', ahead, isCurrent ? soon : patience);
     return due('compare', ahead, isPrimary ? soon : patience);
   }
   if (!mayReturnToUpToDate(node, 'new')) return [];

@@ -30,6 +30,10 @@ const agendas = new WeakMap<Device, { readonly waiting: readonly Waiting[]; read
 const isSame = (one: DueResync, other: DueResync): boolean =>
   one.peer === other.peer && one.kind === other.kind;
 
+/** The time that was spent waiting for something else does not count. */
+const isUnblocked = (before: DueResync, { patience, kind }: DueResync): boolean =>
+  patience === Infinity || (kind === 'find-source' && patience < before.patience);
+
 /** To be called after every change of state, and when a peer's UUIDs or late out-of-sync bits have come. */
 export function reconcile(device: Device): readonly Waiting[] {
   const { scheduler } = device.resource.host.ports;
@@ -42,7 +46,8 @@ export function reconcile(device: Device): readonly Waiting[] {
     const known = before?.waiting.find((other) => isSame(other.due, due));
     const bits = due.kind === 'one-sided' ? 0 : outOfSyncBits(due.peer);
     // The wait begins again while the bits become fewer: a third node is still reporting what is in sync. That ends no one-sided resync.
-    const since = known === undefined || bits < known.bits || due.patience === Infinity ? now : known.since;
+    const isNew = known === undefined || bits < known.bits || isUnblocked(known.due, due);
+    const since = isNew ? now : known.since;
     return Object.assign(known ?? {}, { due, since, bits });
   });
   before?.timer.cancel();

@@ -1413,3 +1413,18 @@ test('a disk that attaches while the Primary seems to be Attaching is compared w
   const history = [...(layouts.get('tiebreaker-linstor') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test.each([
+  ['three-disks-client', 'slow-votes a 90,; slow-votes c 120,; kill b, 20 ms; up b'],
+  ['four-disks-client-io-error', 'slow-votes a 250,; slow-votes c 280,; freeze d, 4.5 ms; crash b'],
+])(
+  "a returning disk catches up, although its sources are slow to store the Primary's UUIDs (%s)",
+  (layout, steps) => {
+    const history = [
+      ...(layouts.get(layout) ?? []),
+      'load seed=750 later=2 eager=1 reads=0.1 sectors=40',
+      steps,
+    ];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);
