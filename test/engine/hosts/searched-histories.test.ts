@@ -1428,3 +1428,8 @@ test.each([
     expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
   },
 );
+
+test('a sync source that fails every read is detached, so that its target turns to another', () => {
+  const history = [...(layouts.get('three-disks-io-error') ?? []), 'down c; unplug a b; fail a reads; up c'];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});

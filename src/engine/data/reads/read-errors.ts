@@ -5,12 +5,13 @@
  */
 import { DiskState } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
-import { isConnected } from '../../facts/derived';
+import { isConnected, isSyncSource } from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';
 import { logLine } from '../../model/object-log';
-import { type Device } from '../../model/objects';
+import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
 import { overlap, type SectorRange, without } from '../../model/sector-range';
 import { whenStateChanges } from '../../model/waiters';
+import { hasNode } from '../../node-mask';
 import { sameBytes } from '../block-packets';
 import { handleDiskError } from '../disk/disk-errors';
 import { onePer } from '../one-per';
@@ -68,6 +69,19 @@ interface Suspect extends SectorRange {
   /** The number of its blocks that failed again when read singly. */
   failures: number;
 }
+
+const hasUpToDatePeer = (device: Device): boolean => upToDatePeers(device).length > 0;
+
+/** Our sync target would wait for us forever, although a disk that we reach only through others may be able to serve it. */
+const blocksOtherSource = ({ resource, peerDevices }: Device): boolean =>
+  !resource.isPrimary &&
+  peerDevices.some(({ now }) => isSyncSource(now.repl)) &&
+  peerDevices.some(isBehindPeers);
+
+const isBehindPeers = (peer: PeerDevice): boolean =>
+  peer.now.pdsk === DiskState.DUnknown &&
+  wantsBitmap(peer) &&
+  hasNode(peer.resource.members, peer.peerNodeId);
 
 /** Repairs block by block, because a disk does not say which part of a request it cannot read. */
 class Repairs {
@@ -129,10 +143,10 @@ class Repairs {
     }
   }
   /** Applies on-io-error after this node's delay, unless ours is the last UpToDate disk by then. */
-  private giveUpInTurn(block: SectorRange, reason: string): void {
+  private giveUpInTurn(block: SectorRange, reason: string, mayLeave = hasUpToDatePeer): void {
     const { resource } = this.device;
     resource.after(resource.nodeId * DETACH_IN_TURN, () => {
-      if (!this.isUsable || upToDatePeers(this.device).length === 0) return;
+      if (!this.isUsable || !mayLeave(this.device)) return;
       logLine(this.device, 'error', reason);
       this.giveUp([{ ...block, place: PLACE }]);
     });
@@ -156,7 +170,12 @@ class Repairs {
     const goOn = (): void => this.look(suspect, sector + block.sectors, TRIES);
     const tryAgain = (): void => this.look(suspect, sector, tries - 1);
     this.isReadable(block, goOn, () => {
-      const readsNothing = (): void => this.giveUpInTurn(block, 'The disk fails every read.');
+      const readsNothing = (): void =>
+        this.giveUpInTurn(
+          block,
+          'The disk fails every read.',
+          (device) => hasUpToDatePeer(device) || blocksOtherSource(device),
+        );
       if (suspect.failures++ === 0) this.probe(() => undefined, readsNothing);
       if (tries === 0) this.noteBad(block, goOn);
       else this.fetch(block, goOn, tryAgain);
