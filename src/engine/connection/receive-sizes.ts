@@ -17,6 +17,7 @@ import { noteRefusal } from '../model/refusals';
 import { hasOurSizes, sendSizes, sizesPacket } from '../send/announce';
 import { maximumSize } from '../size/cluster-resize';
 import { persistSize, setSize } from '../size/persist-size';
+import { restartBitmapExchange } from '../size/undecided-resize';
 import { noteHandshakeResult } from '../twopc/exchange';
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
@@ -174,7 +175,7 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   // The peer was sent our old size, and may not know all other nodes as we do: both bitmaps must have the same length.
   if (peerDevice.inHandshake) sendSizes(peerDevice, 0);
   tellOthers(peerDevice, known);
-  return exchangesBitmaps(peerDevice) ? connectAgain(peerDevice) : 'ok';
+  return exchangesBitmaps(peerDevice) ? restartBitmapExchange(peerDevice) : 'ok';
 }
 /**
  * A disk that is worse than the peer's gets the new storage with the rest of its resync. As a source it would make the peer wait, and three
@@ -195,7 +196,7 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
   for (const other of peerDevice.device.peerDevices) {
     if (other === peerDevice || !hasOurSizes(other)) continue;
     if (exchangesBitmaps(other)) {
-      connectAgain(other);
+      restartBitmapExchange(other);
       continue;
     }
     sendSizes(other, 0);
@@ -203,10 +204,6 @@ function tellOthers(peerDevice: PeerDevice, known: number): void {
     else if (actsAsEstablished(other.now.repl) && mayLead(other)) syncNewStorage(other);
   }
 }
-
-/** A bitmap with the old size is in transit, in one direction or the other. */
-const connectAgain = ({ connection }: PeerDevice): HandlerResult =>
-  reconnectBecause(connection, 'The size changed during a bitmap exchange', 'info');
 
 /** Another connected disk is too small for `size`: the peer will have to shrink when those two connect. */
 const hasSmallerPeer = ({ peerDevices }: Device, size: number): boolean =>

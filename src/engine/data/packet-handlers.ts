@@ -59,6 +59,7 @@ import {
   reconcileLateBits,
 } from './writes/receive-writes';
 import { noteWriteWithoutUs } from '../send/transfer-log';
+import { awaitsNewSize, handleWithNewSize } from '../size/undecided-resize';
 
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
@@ -138,7 +139,7 @@ interface RequestFields extends BlockFields {
 }
 function serve(peerDevice: PeerDevice, packet: RequestFields, purpose: ReadPurpose, thin = false) {
   const { sector, size, idHigh, idLow, dagtag = 0, dagtagNodeId = 0 } = packet;
-  const { device, resource } = peerDevice;
+  const { device } = peerDevice;
   const most = thin && knowsHoles(peerDevice) ? MOST_HOLE_BLOCKS * 4096 : 1 << 20;
   const digest = packet.digest?.slice();
   const block = { purpose, sector, sectors: size / 512, idHigh, idLow, dagtag, dagtagNodeId, digest, thin };
@@ -146,9 +147,9 @@ function serve(peerDevice: PeerDevice, packet: RequestFields, purpose: ReadPurpo
   if (!isValid) return badRange(peerDevice, packet);
   const isBeyond = sector + block.sectors > device.size;
   if (!isBeyond) return serveRead(peerDevice, block);
-  if (purpose !== 'resync' || resource.twopc.remote === undefined) return badRange(peerDevice, packet);
-  // The peer has committed a resize before us; it will ask again.
-  return sendAck(peerDevice, 'P_RS_CANCEL', block);
+  if (!awaitsNewSize(device)) return badRange(peerDevice, packet);
+  // A sync target asks again.
+  return purpose === 'resync' ? sendAck(peerDevice, 'P_RS_CANCEL', block) : handleWithNewSize(peerDevice);
 }
 const handleCopyRequest = onVolume('P_COPY_REQUEST', (peerDevice, packet) => {
   if (packet.wanted !== COPY.NEXT_DATA)

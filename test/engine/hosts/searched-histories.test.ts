@@ -1433,3 +1433,18 @@ test('a sync source that fails every read is detached, so that its target turns 
   const history = [...(layouts.get('three-disks-io-error') ?? []), 'down c; unplug a b; fail a reads; up c'];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a reconciliation begins before one of its nodes has the commit of a resize', () => {
+  const steps =
+    'luck 69385; load later=2 eager=0.2 reads=0.1 scatter=0.3; slow-disk a 8,; lag e b 0.24 data,; reset e b, 18000 ms; reset e a; resize b, 58 ms; reset a e,; reset d e,; reset b e';
+  const history = [...(layouts.get('four-disks-client-two-copies') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
+
+test.each([
+  'hosts 3; primary a; lag b c 80 data,; resize b, 104 ms; write a 20; expect c block 20 write-1',
+  'hosts 3; primary a; lag b c 80 data,; resize b, 104 ms; write a 20, 5 ms; cut b c; expect c block 20 write-1',
+  'hosts 4; diskless d; primary d; lag b c 80 data,; resize-clean b, 104 ms; read d 20,; read d 21,; read d 22; expect d unanswered 0',
+])('new storage is used before a node has the commit of the resize: %s', (history) => {
+  expect(playHistory(parseHistory(history))).toBeUndefined();
+});

@@ -16,6 +16,7 @@ import { type PeerDevice } from '../../model/objects';
 import { type HandlerResult, peerFault, reconnect, reconnectBecause } from '../../model/packet-handler';
 import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { setAllBitsForOthers } from '../../out-of-sync/set-bits';
+import { awaitsNewSize, restartBitmapExchange } from '../../size/undecided-resize';
 import { startResync, watchDecision } from './resync-start';
 import { awaitSmallerResync, smallerResyncs } from './smaller-resync';
 
@@ -65,6 +66,7 @@ export function sendBitmap(peerDevice: PeerDevice): void {
   const { connection, device } = peerDevice;
   const source = slotView(peerDevice);
   if (source === undefined || !isConnected(connection)) return;
+  if (awaitsNewSize(device)) return void restartBitmapExchange(peerDevice);
   const options = { protocol: connection.agreedProtocol, useRle: connection.options.useRle };
   const sender = new BitmapSender(source, options);
   for (let piece = sender.next(); piece !== null; piece = sender.next())
@@ -80,6 +82,7 @@ export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): 
     session.peerBitmap.endTransfer();
     return 'ok';
   }
+  if (awaitsNewSize(device)) return restartBitmapExchange(peerDevice);
   const sink = slotView(peerDevice);
   if (sink === undefined)
     return peerFault(peerDevice, 'bad-bitmap', 'No bitmap allocated in receive_bitmap()!');

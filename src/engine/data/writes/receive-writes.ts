@@ -26,6 +26,7 @@ import { positionWentBack } from '../restarted-primary';
 import { reconcile } from '../../reconcile/reconcile';
 import { forgetSentDagtag, sendOutOfSync } from '../../send/packet-sender';
 import { noteRecentWrite } from '../../send/transfer-log';
+import { awaitsNewSize, handleWithNewSize } from '../../size/undecided-resize';
 import { notePosition } from '../../state/peer-reports';
 import { sendAck } from '../block-packets';
 import { wakeConflicts } from '../conflicts';
@@ -70,6 +71,7 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
   if (!Number.isInteger(sectors) || sectors <= 0 || sectors * 512 > limit)
     return peerFault(peerDevice, 'bad-range', `peer request: sector: ${sector}s, size: ${sectors * 512}`);
   if (sector + sectors > device.size) {
+    if (awaitsNewSize(device)) return handleWithNewSize(peerDevice);
     const range = `sector: ${sector}s + size: ${sectors * 512}`;
     const text = `request from peer beyond end of local disk: capacity: ${device.size}s < ${range}`;
     return peerFault(device, 'bad-range', text);
