@@ -1448,3 +1448,10 @@ test.each([
 ])('new storage is used before a node has the commit of the resize: %s', (history) => {
   expect(playHistory(parseHistory(history))).toBeUndefined();
 });
+
+test('a write that waits for the activity log is not submitted after a forced demotion', () => {
+  const steps =
+    'load writers=4; lag a b 79,; hold c a, 33 ms; kill c; up c; heal a c; slow-disk a 8.6,; pull b; resize a; mend b,; hold b a; heal a b,; lag a b 12,; slow-disk b 75,; wait, until c: -> Outdated; fail a';
+  const history = [...(layouts.get('two-disks-client-both') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});

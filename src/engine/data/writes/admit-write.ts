@@ -94,8 +94,13 @@ function submitInTurn(request: WriteRequest): void {
   if (!intervals.find(request.sector, request.sectors, RESYNC_ON_DISK)) return submit(request);
   conflicts.push({ retryAfterConflict: () => goOnAfterWait(request, submitInTurn) });
 }
+/** Each condition of `startWrite` holds again at the submission: a forced demotion, for one, does not wait for admitted writes. */
 const isToStartAgain = ({ device, repeats }: WriteRequest): boolean =>
-  !takesWrites(device, repeats) || device.newUuid.isNeeded || !hasUpToDateDisk(device);
+  !device.resource.isPrimary ||
+  device.admission === 'fails' ||
+  !takesWrites(device, repeats) ||
+  device.newUuid.isNeeded ||
+  !hasUpToDateDisk(device);
 /** The state changed while the request waited: it has to be admitted again. */
 function startAgain(request: WriteRequest): void {
   request.device.io.countLostWrite();
