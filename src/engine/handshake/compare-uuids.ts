@@ -106,10 +106,11 @@ function compareDifferent(comparison: Comparison): Decision {
   const peersForMe = bitmapUuidFor(peer, self);
   const mineForPeer = bitmapUuidFor(self, peer);
   if (isSetTo(peersForMe, own)) return decide('bitmap-peer', target('use-bitmap'));
+  // Before the entries for third nodes, as on the peer. After a withdrawn UUID each side may remember the other's, and both would be targets.
+  if (isSetTo(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
   const peerSlot = nodeWithBitmapUuid(peer.bitmap, own, self.nodeId);
   if (peerSlot >= 0)
     return decide('bitmap-peer-other', { kind: 'target', how: 'clear-bitmap', node: peerSlot });
-  if (isSetTo(mineForPeer, theirs)) return decide('bitmap-self', source('use-bitmap'));
   const ownSlot = nodeWithBitmapUuid(self.bitmap, theirs, self.nodeId);
   if (ownSlot >= 0)
     return decide('bitmap-self-other', { kind: 'source', how: 'copy-other-bitmap', node: ownSlot });

@@ -1455,3 +1455,10 @@ test('a write that waits for the activity log is not submitted after a forced de
   const history = [...(layouts.get('two-disks-client-both') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a disk that returns with a withdrawn UUID is resynced, although its entry for a fourth node has the present one', () => {
+  const steps =
+    'slow-votes c 450; crash c; power-off d, until change 12; up d, until disk-operation 18; pull b, until disk-operation 4; mend b,; refuse-writes a, until change 4; throttle 400, 1 ms; mend a';
+  const history = [...(layouts.get('three-disks-client') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
