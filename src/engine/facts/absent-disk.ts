@@ -83,15 +83,11 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
   // A diskless node is not the sync source, and cannot see the resync's progress.
   if (peerDevice.device.backing === undefined) return true;
   if (peerDevice.bitmapSlot < 0) return false;
-  // The progress is also unknown if another node is the sync source.
-  const isSource = (other: PeerDevice): boolean =>
-    other !== peerDevice && other.now.pdsk === DiskState.UpToDate;
-  if (old.repl !== ReplicationState.SyncSource && peerDevice.device.peerDevices.some(isSource)) return true;
-  // Another Primary's writes may have set bits here that the sync target does not have, so our count proves nothing. That
-  // Primary may have been demoted since.
-  const { usesQuorum, isPrimary, connections } = peerDevice.resource;
+  // Beside a third node our count proves nothing: that node may be the source, or have made us set bits that the target lacks, as when
+  // the device grows. The same goes for another Primary, which may have been demoted since.
+  const { usesQuorum, connections } = peerDevice.resource;
   const isOrWasPrimary = ({ now, lostPrimary }: Connection): boolean =>
     now.peerRole === Role.Primary || lostPrimary !== undefined;
-  if (usesQuorum && (connections.some(isOrWasPrimary) || (!isPrimary && connections.length > 1))) return true;
+  if (connections.length > 1 || (usesQuorum && connections.some(isOrWasPrimary))) return true;
   return outOfSyncBits(peerDevice) * 8 <= peerDevice.connection.resyncInFlight;
 }
