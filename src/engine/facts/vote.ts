@@ -56,6 +56,10 @@ const followsOurPrimary = (peer: PeerDevice): boolean =>
       now.peerRole === Role.Primary && hasNode(peer.uuids?.nodeMask ?? NO_NODES, peerNodeId),
   );
 
+/** We see a peer as Consistent while we offer it a resync. It may decline, and count our vote for a Primary that we do not reach. */
+const saysUpToDate = (peer: PeerDevice): boolean =>
+  servesData(peer) || (peer.now.pdsk === DiskState.Consistent && peer.reportedDisk === DiskState.UpToDate);
+
 /** The UUID that the stored vote should hold now. */
 export function uuidToVoteFor(device: Device): bigint {
   const { now, peerDevices, resource, vote } = device;
@@ -74,7 +78,7 @@ export function uuidToVoteFor(device: Device): bigint {
   const mayReplaceVote = (peer: PeerDevice): boolean =>
     isInUse(peer) && !followsOurPrimary(peer) && (knowsVote(peer) || isVoteVoid(device));
   const isNewer = (peer: PeerDevice): boolean =>
-    servesData(peer) && (vote.uuid === 0n || mayReplaceVote(peer));
+    saysUpToDate(peer) && (vote.uuid === 0n || mayReplaceVote(peer));
   const peers = peerDevices.filter(isNewer);
   // They may not see each other, and one may have our vote on behalf of a Primary that we do not reach.
   const newest = peers.find(({ peerUuid }) => !peers.some((other) => hasNewerUuidThan(other, peerUuid)));
