@@ -368,7 +368,7 @@ const NOTHING_ANNOUNCED = {
 
 /** What our out-of-sync bits for a peer do not show about its disk. It outlasts the connection (out-of-sync/peer-data.ts). */
 export interface PeerData {
-  /** The peer has taken data from a third node: only its own bits show how it differs from us. */
+  /** The peer has taken data from a third node, or may have while absent: only its own bits show how it differs from us. */
   tookOtherData: boolean;
   /** We have set bits for a lost Primary's writes. Only a handshake with the peer can tell whether it has them. */
   hasWritesInDoubt: boolean;

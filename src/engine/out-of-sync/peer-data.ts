@@ -23,6 +23,8 @@ export function notePeerData(node: DeviceChange, peer: PeerDeviceChange): void {
   // The flag survives a disconnect, since the peer keeps those data.
   if (connects || isInResync(now.repl)) data.tookOtherData = false;
   else if (actsAsEstablished(now.repl) && takesOtherData(node, peer)) data.tookOtherData = true;
+  // An absent peer may get writes that we miss, also under our current UUID.
+  else if (now.repl === Off && node.new.disk < DiskState.UpToDate) data.tookOtherData = true;
 }
 
 /** The peer becomes the sync target of a third node, or still is one when the resync between us ends. */

@@ -1462,3 +1462,27 @@ test('a disk that returns with a withdrawn UUID is resynced, although its entry 
   const history = [...(layouts.get('three-disks-client') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test.each(['power-off b', 'isolate b'])(
+  'a lost sync target may have ended its resync, although the device has grown since (%s)',
+  (fault) => {
+    const steps =
+      'load burst=16 flushes=0.03; lag b a 240 data,; kill b; resize-clean a; up b, until disk-operation 25; power-off a, until change 1; up a, until disk-operation 2; power-off c,; power-off b, until disk-operation 6; up b, until change 1; wait, 2.3 ms; up c, until change 1; write,';
+    const history = [...(layouts.get('three-disks-io-error') ?? []), steps, fault];
+    expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  },
+);
+
+test('a disk votes for the new UUID of an UpToDate peer to which it has offered a resync', () => {
+  const steps =
+    'luck 17340; volumes 2; slow-disk a 2,; slow-disk c 2.2,; isolate b; heal b c; wait; isolate b a, 2900 ms; invalidate d; heal a b; reset e d, until packet 4; hold c e';
+  const history = [...(layouts.get('four-disks-client-linstor') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
+
+test('a disk that has missed a failed write does not report a disconnected peer as in sync', () => {
+  const steps =
+    'manager b; fail b; force-disconnect e a; reset b e,; cut c b, until disk-operation 3; stop-service';
+  const history = [...(layouts.get('five-disks') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
