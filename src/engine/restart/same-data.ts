@@ -9,7 +9,7 @@ import { UUID_FLAG } from '../../wire/uuids110';
 import { allOfSome } from '../all-of-some';
 import { type BackingDevice } from '../disk/backing-device';
 import { isDetached } from '../facts/data-trust';
-import { isOrBecomesSyncTarget, peerSays } from '../facts/derived';
+import { isOrBecomesSyncSource, isOrBecomesSyncTarget, peerSays } from '../facts/derived';
 import { servesData } from '../facts/node-data';
 import { wasRestarted } from '../facts/unflushed-writes';
 import { predecessorOfUnused } from '../facts/unused-uuid';
@@ -183,8 +183,12 @@ export class SameData {
   }
   /** A node that writes without a diskless Primary creates a new current UUID first, and a Secondary exposes what its peers have. */
   private doubtOfPeers(device: Device): string | undefined {
-    const { minor, exposedUuid, resource } = device;
-    if (!exposesPeersData(device) || resource.isPrimary) return undefined;
+    const { minor, exposedUuid, resource, peerDevices } = device;
+    if (resource.isPrimary) return undefined;
+    // A later resync of our disk would not undo that.
+    if (this.isBackWithOwnData(device) && peerDevices.some(({ now }) => isOrBecomesSyncSource(now.repl)))
+      return `the failed disk of minor ${minor} has resynced a peer, and may lack unflushed writes`;
+    if (!exposesPeersData(device)) return undefined;
     if (this.mayLackUnflushed(device) && this.missingPeers(resource, ConnectionState.Connected).length === 0)
       return 'each disk with its data was attached anew, and may lack unflushed writes';
     const recorded = volumeOf(this.before, minor)?.exposedUuid;
@@ -203,15 +207,19 @@ export class SameData {
   }
 
   /** The writes that a diskless Primary retained were lost with its daemon. Only a disk that has stayed attached still has them. */
-  private mayLackUnflushed({ peerDevices, now, minor }: Device): boolean {
+  private mayLackUnflushed(device: Device): boolean {
     if (this.before.snapshot.info.role !== Role.Primary) return false;
-    // Our failed disk is back with its own data, and may have resynced the peers.
-    if (now.disk === DiskState.UpToDate && !this.resynced.has(minor)) return true;
+    if (this.isBackWithOwnData(device)) return true;
     const isNew = (peer: PeerDevice): boolean =>
       this.attachedAnew.has(diskKey(peer)) ||
       // This peer may have been resynced from a disk that lost its cache.
       (peerDiskOf(this.before, peer) !== DiskState.UpToDate && peerMayLackWrites(peer));
-    return peerDevices.filter(servesData).every(isNew);
+    return device.peerDevices.filter(servesData).every(isNew);
+  }
+  /** The disk of a former Primary has failed, and is UpToDate again without a resync. */
+  private isBackWithOwnData({ now, minor }: Device): boolean {
+    const wasPrimary = this.before.snapshot.info.role === Role.Primary;
+    return wasPrimary && now.disk === DiskState.UpToDate && !this.resynced.has(minor);
   }
 
   /** The peers that have not finished their handshake yet, among those whose connection state was `least` or better before. */

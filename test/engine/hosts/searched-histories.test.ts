@@ -1486,3 +1486,10 @@ test('a disk that has missed a failed write does not report a disconnected peer 
   const history = [...(layouts.get('five-disks') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a crashed daemon does not resume its users after its failed disk has resynced a peer', () => {
+  const steps =
+    'manager b; load seed=175 flushes=0.4 sectors=40; slow-disk a 0.29,; lag a b 15 data,; lag a c 14 data,; lag b a 9.1 data,; lag b c 47,; lag c a 19 data,; lag c b 18 data,; wait, 36 ms; invalidate-remote c a, until change 1; refuse-writes b,; crash b, until change 13; refuse-writes c, until change 1; mend b,; crash a,; crash c, until disk-operation 13; mend c';
+  const history = [...(layouts.get('three-disks-linstor') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
