@@ -224,6 +224,9 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   if (canFollow && !peerDevice.inHandshake) return 'ok';
   if (device.size < size || !resource.isPrimary) resize(device, size);
   else if (canFollow) noteHandshakeResult(peerDevice, 'retry');
+  // The packet may be older than the growth that another disk has reported. A handshake tells that from a small disk.
+  else if (!peerDevice.inHandshake)
+    return reconnectBecause(peerDevice.connection, 'The peer asks for a smaller size', 'info');
   else {
     const text = `The peer's device size is too small! (${size} < ${device.size} sectors); demote me first!`;
     return refuse(peerDevice, text);

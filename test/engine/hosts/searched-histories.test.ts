@@ -1493,3 +1493,10 @@ test('a crashed daemon does not resume its users after its failed disk has resyn
   const history = [...(layouts.get('three-disks-linstor') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test("a diskless Primary keeps a peer whose old size arrives after another's new one", () => {
+  const steps =
+    'lag b c 220 data,; refuse-writes b; mend b,; wait, until disk-operation 3; half-reset b a, until disk-operation 5; resize a';
+  const history = [...(layouts.get('two-disks-client-both') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});
