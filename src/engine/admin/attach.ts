@@ -35,7 +35,7 @@ import { afterDeferred, setState } from '../state/transaction';
 import { diskChange } from '../twopc/cluster-change';
 import { changeClusterWide } from '../twopc/coordinator';
 import { loadLastWrites, reviewCrash } from '../uuid/last-writes';
-import { noteAttached } from '../uuid/note-node-data';
+import { noteAttached, noteOwnDiskUuid } from '../uuid/note-node-data';
 import { pushHistory, setCurrentUuid } from '../uuid/stored-uuids';
 import { noteRelabelled, takeBackOnAttach } from '../uuid/unused-uuids';
 import { type Answer, OK, refuse, refuseWith } from './answer';
@@ -150,6 +150,8 @@ function takeBackCurrentDisk(device: Device, backing: BackingDevice): void {
     // A peer that was lost meanwhile may have a previous exposed UUID, so these enter the history too.
     for (const uuid of new Set([former, ...device.known.exposedUuidPredecessors])) pushHistory(device, uuid);
     noteRelabelled(device, former);
+    // The attach may fail after the disk has stored it.
+    noteOwnDiskUuid(device, exposedUuid);
   }
   superblock.flags = (superblock.flags | DeviceFlag.WAS_UP_TO_DATE) >>> 0;
   backing.markDirty();

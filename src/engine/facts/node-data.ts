@@ -148,7 +148,9 @@ function isNeededWithoutDisk(device: Device): boolean {
   const servers = peerDevices.filter(servesData);
   // Until a peer has confirmed the exposed UUID, its report describes the previous one, and it cannot have passed the new one on.
   const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);
-  if (isUnconfirmed && resource.options.onNoQuorum === 'suspend-io') return false;
+  // Our own disk may have taken it all the same, in an attach that failed.
+  const isOnOwnDisk = isSetTo(device.known.lastDiskUuid, device.exposedUuid);
+  if (isUnconfirmed && !isOnOwnDisk && resource.options.onNoQuorum === 'suspend-io') return false;
   const reports = servers.flatMap(({ uuids }) => uuids ?? []);
   const data = peerDevices.map((peer) => dataByReports(peer, reports));
   if (data.includes('maybe-current')) return true;

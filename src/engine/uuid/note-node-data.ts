@@ -166,7 +166,7 @@ export function followTakenBackUuid(peer: PeerDevice): void {
   takeBackVote(device, device.vote.uuid);
 }
 
-export function noteDetached(device: Device, currentUuid: bigint): void {
+export function noteOwnDiskUuid(device: Device, currentUuid: bigint): void {
   device.known.lastDiskUuid = currentUuid;
 }
 

@@ -1500,3 +1500,10 @@ test("a diskless Primary keeps a peer whose old size arrives after another's new
   const history = [...(layouts.get('two-disks-client-both') ?? []), steps];
   expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
 });
+
+test('a Primary creates a new UUID after its disk has taken the exposed one in a failed attach', () => {
+  const steps =
+    'manager b; slow-attach b 1200; refuse-writes b, until change 1; half-reset b a, until disk-operation 7; wait, 30 ms; mend b,; wait, until change 1; refuse-writes b,; wait, until disk-operation 2; mend b,; wait, until disk-operation 1; half-reset b a';
+  const history = [...(layouts.get('tiebreaker-linstor') ?? []), steps];
+  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+});

@@ -16,7 +16,7 @@ import { announceDue } from '../../out-of-sync/peers-in-sync';
 import { Errno } from '../../ports';
 import { flushPeerAck, startNewEpoch } from '../../send/transfer-log';
 import { setState } from '../../state/transaction';
-import { noteDetached } from '../../uuid/note-node-data';
+import { noteOwnDiskUuid } from '../../uuid/note-node-data';
 import { handleReadError, watchBadBlocks } from '../reads/read-errors';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
@@ -102,7 +102,7 @@ function closeDisk(device: Device, backing: BackingDevice): void {
   // The next disk may be another one: late answers to this one's resync requests must clear no bits there.
   device.io.countLostWrite();
   cancelLazyWrite(device);
-  noteDetached(device, backing.superblock.currentUuid);
+  noteOwnDiskUuid(device, backing.superblock.currentUuid);
   setState(device, { disk: DiskState.Diskless }, { hard: true, tag: 'go-diskless' });
   backing.close(() => {
     noteDiskClosed(device);
