@@ -1,10 +1,7 @@
 /** What nodes with older data have to learn when another node becomes Primary. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
-const failureOf = (layout: string, ...steps: string[]): string | undefined =>
-  playHistory(parseHistory([...(layouts.get(layout) ?? []), ...steps].join('; ')));
+const failureOf = (layout: string, ...steps: string[]): string | undefined => findingOn(layout, ...steps);
 
 test('a resync ends although its source notices the loss of the former Primary only after the next promotion', () => {
   const steps = 'detach a; power-off a; attach a; up a,; unplug b c';

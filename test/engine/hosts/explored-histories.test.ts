@@ -2,6 +2,7 @@
 import { layouts, promisedLayouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
 test.each([
   ['tiebreaker', 'unplug a b, until packet 4; unplug a c'],
@@ -53,5 +54,5 @@ test.each([
   ['three-disks-io-error', 'power-off a; up a,; fail c; mend c,; resize a'],
   ['two-disks-client-both', 'isolate a,; fail b; heal a c; mend b; heal a b'],
 ])('with all options and the promise of availability, %s: %s', (layout, steps) => {
-  expect(playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')))).toBeUndefined();
+  expect(findingOn(layout, steps)).toBeUndefined();
 });

@@ -2,16 +2,13 @@
  * A diskless Primary goes on from an unused UUID that a returning disk has. The other disk is UpToDate at that moment, so it is not told.
  * A resync then gives it the same UUID, which makes a new one needless.
  */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
 test.each(['two-disks-client', 'two-disks-client-linstor'])(
   '%s: that disk learns which UUID the Primary exposes, and becomes UpToDate again',
   (layout) => {
     const delays =
       'slow-disk a 0.79,; lag a b 4.5 data,; lag c a 1.6 data,; jitter c b 2.3,; slow-disk b 4.2,';
-    const history = [...(layouts.get(layout) ?? []), delays, 'down a,; pull b'].join('; ');
-    expect(playHistory(parseHistory(history))).toBeUndefined();
+    expect(findingOn(layout, delays, 'down a,; pull b')).toBeUndefined();
   },
 );

@@ -1,10 +1,7 @@
 /** A flush covers the writes that a lost peer had only in its cache: they have to be on that disk, or a majority has to know that it is older. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
-const failureOf = (layout: string, ...steps: string[]): string | undefined =>
-  playHistory(parseHistory([...(layouts.get(layout) ?? []), ...steps].join('; ')));
+const failureOf = (layout: string, ...steps: string[]): string | undefined => findingOn(layout, ...steps);
 
 test("a diskless Primary's flush waits for the cluster if a second disk fails to store the new current UUID", () => {
   const load = 'load seed=827 burst=16 think=100 flushes=0.03 reads=0.4';

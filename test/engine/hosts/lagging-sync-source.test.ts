@@ -1,6 +1,4 @@
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
 describe.each([
   ['three-disks', 'a', 'c'],
@@ -19,8 +17,7 @@ describe.each([
       ['restarts before the Primary has missed it', `unplug ${primary} b,; crash b`],
     ])('if the target %s', (_name, loss) => {
       const steps = [...targetHasWrite, `${loss}, 1 ms`, `resume-sync ${source} b; resume-sync ${primary} b`];
-      const history = [...(layouts.get(layout) ?? []), ...steps];
-      expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+      expect(findingOn(layout, ...steps)).toBeUndefined();
     });
   },
 );

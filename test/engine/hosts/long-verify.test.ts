@@ -1,10 +1,8 @@
 /** A verify of a large disk takes hours. Here it stands still. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
 function play(layout: string, steps: string): string | undefined {
-  return playHistory(parseHistory([...(layouts.get(layout) ?? []), 'throttle 1', steps].join('; ')));
+  return findingOn(layout, 'throttle 1', steps);
 }
 
 describe.each(['verify b c', 'verify c b'])('%s', (verify) => {

@@ -1,7 +1,5 @@
 /** A node's detached disk holds a failed write that no other disk has. The node is promoted, and only reads. What it has read must stay. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
 const ONLY_A_HAS_A_WRITE = {
   'two-disks-client': 'unplug c b, 71 ms; stop-service, until disk-operation 1; pull a',
@@ -15,6 +13,5 @@ test.each([
   ['two-disks-client-io-error', 'reload a; half-reset b a, 0.16 ms; mend a; attach a'],
   ['tiebreaker', 'kill b; mend a; attach a'],
 ] as const)('the disk is attached again as the peer is lost (%s: %s)', (layout, steps) => {
-  const history = [...(layouts.get(layout) ?? []), ONLY_A_HAS_A_WRITE[layout], 'idle; start-service', steps];
-  expect(playHistory(parseHistory(history.join('; ')))).toBeUndefined();
+  expect(findingOn(layout, ONLY_A_HAS_A_WRITE[layout], 'idle; start-service', steps)).toBeUndefined();
 });

@@ -1,11 +1,9 @@
+import { findingOn } from '../../simulation/on-layout';
 // A diskless Primary that reaches one of three disks has quorum because that disk reports it. The report travels on the data stream, and
 // the other two disks are outdated by a commit that is forwarded to them. Either can be late or lost while those two take over.
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
 
 const failureOf = (steps: string, layout = 'three-disks-client-linstor'): string | undefined =>
-  playHistory(parseHistory([...(layouts.get(layout) ?? []), steps].join('; ')));
+  findingOn(layout, steps);
 
 test('no flush completes on a report of quorum that a vote has overtaken', () => {
   expect(failureOf('luck 46238; lag b d 100 data,; crash a, 0.17 ms; crash c')).toBeUndefined();

@@ -1,10 +1,8 @@
 /** A Primary was cut off, and returns to one of two disks. The other is UpToDate again by then, and has to learn of it before a flush. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
 const failureOf = (layout: string, steps: string): string | undefined =>
-  playHistory(parseHistory([...(layouts.get(layout) ?? []), 'manager b', steps].join('; ')));
+  findingOn(layout, 'manager b', steps);
 
 test.each(['three-disks', 'three-disks-io-error'])(
   "%s: a disk beside a Consistent one does not take itself for the Primary's only disk",

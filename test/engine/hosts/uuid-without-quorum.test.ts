@@ -1,10 +1,7 @@
 /** A Primary that has lost quorum still creates a new current UUID, and its diskless peers expose it. None of them votes for it. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
+import { findingOn } from '../../simulation/on-layout';
 
-const failureOf = (...steps: string[]): string | undefined =>
-  playHistory(parseHistory([...(layouts.get('three-disks-io-error') ?? []), ...steps].join('; ')));
+const failureOf = (...steps: string[]): string | undefined => findingOn('three-disks-io-error', ...steps);
 
 test.each(['power-off a; mend b', 'mend b,; isolate a'])(
   'a repaired disk that lacks only that UUID takes over with the third (%s)',

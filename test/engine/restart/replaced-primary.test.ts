@@ -1,15 +1,12 @@
 /** A reloaded Primary takes its role back before it connects, so the cluster refuses it if another node was promoted meanwhile. */
-import { layouts } from '../../../src/simulation/explorer/layouts';
-import { parseHistory } from '../../../src/simulation/history/parse-history';
-import { playHistory } from '../../../src/simulation/history/play-history';
 import { type TestHost } from '../hosts/two-hosts';
 import { RestartingCluster } from './restarting-cluster';
+import { tracedOn } from '../../simulation/on-layout';
 
 /** The lines of the trace, from the reload on. */
 function play(layout: string, history: string): string[] {
-  const trace: string[] = [];
-  const steps = parseHistory([...(layouts.get(layout) ?? []), history].join('; '));
-  expect(playHistory(steps, (line) => trace.push(line))).toBeUndefined();
+  const { finding, trace } = tracedOn(layout, history);
+  expect(finding).toBeUndefined();
   return trace.slice(trace.findIndex((line) => line.includes('--- reload')));
 }
 

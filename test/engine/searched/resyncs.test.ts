@@ -1,0 +1,63 @@
+/** Histories from the search in which a resync or a verify was missing, needless or stuck. */
+import { findingOn, tracedOn } from '../../simulation/on-layout';
+
+test('a disk that has just become UpToDate resyncs a peer that attaches before it has heard so', () => {
+  const steps =
+    'luck 50445; slow-disk a 0.84,; lag a b 12 data,; lag a c 16 data,; slow-disk b 6.3,; lag b a 17 data,; lag b c 14 data,; slow-disk c 6.8,; lag c a 15 data,; lag c b 11 data,; wait, 200 ms; lag c a 1.3 data,; lag c b 1.3 data,; fail c, 280 ms; pull b; mend c,; slow-disk c 1.7,; wait, until change 6; wait, 0.21 ms; wait, 10 ms; mend b,; slow-disk b 1.2,; wait, 4300 ms; reload a, 1900 ms';
+  expect(findingOn('three-disks', steps)).toBeUndefined();
+});
+
+test('an invalidated disk whose source fails at once gets all blocks from the third, and gives it none', () => {
+  const { finding, trace } = tracedOn('three-disks-io-error', 'invalidate c,; pull a; mend a');
+  expect(finding).toBeUndefined();
+  expect(trace.find((line) => line.includes('Began resync'))).toMatch(/ c .* b: .*SyncTarget.*1056 bits/);
+});
+
+test.each([
+  ['two-disks-client', 'wait, 20000 ms', 0],
+  ['three-disks', 'detach a', 1],
+])('writes to parts of blocks through a full activity log cause no resync (%s)', (layout, step, resyncs) => {
+  const load = 'load writers=8 burst=16 later=6 eager=1 flushes=0.03 sectors=12 scatter=0.3 scattered=1';
+  const { finding, trace } = tracedOn(layout, load, 'write', step);
+  expect(finding).toBeUndefined();
+  expect(trace.filter((line) => line.includes('Began resync as SyncTarget'))).toHaveLength(resyncs);
+});
+
+test('a node that the lost Primary had left earlier starts no reconciliation by itself', () => {
+  const steps =
+    'volumes 2; reload c, until change 11; pull a volume 1, until disk-operation 4; freeze c; mend a';
+  const { finding, trace } = tracedOn('two-disks-client', steps);
+  expect(finding).toBeUndefined();
+  expect(trace.filter((line) => line.includes('No bitmap for the resync'))).toEqual([]);
+});
+
+test('a P_OUT_OF_SYNC that arrives after the end of the resync starts another', () => {
+  const steps =
+    'load seed=128 scatter=0.3; lag b a 240 data,; throttle 1; down a, 28 ms; crash c; up a; crash b';
+  expect(findingOn('three-disks-io-error', steps)).toBeUndefined();
+});
+
+test("a node that has deleted a lost Primary's connection does not wait for positions in its writes", () => {
+  const steps = 'lag a b 200 data,; wait, 0.066 ms; down b,; kill c';
+  expect(findingOn('two-disks-client-both', steps)).toBeUndefined();
+});
+
+test.each(['', 'lag a b 400 data,;'])(
+  "a verify between Secondaries ends, although the Primary's restart takes its position back (%s)",
+  (lag) => {
+    const steps = `${lag} lag a d 60 data,; lag d a 60 data,; write; write; throttle 400; verify a b, 500 ms; wait, 1 ms; reload d`;
+    expect(findingOn('three-disks-client', steps)).toBeUndefined();
+  },
+);
+
+test('a disk that attaches while the Primary seems to be Attaching is compared with its disk', () => {
+  const steps =
+    'manager b; slow-disk a 11,; fail b, until change 1; fail a, 420 ms; mend b,; slow-disk b 99,; wait, until change 4; mend a';
+  expect(findingOn('tiebreaker-linstor', steps)).toBeUndefined();
+});
+
+test('a disk that has missed a failed write does not report a disconnected peer as in sync', () => {
+  const steps =
+    'manager b; fail b; force-disconnect e a; reset b e,; cut c b, until disk-operation 3; stop-service';
+  expect(findingOn('five-disks', steps)).toBeUndefined();
+});
