@@ -70,3 +70,13 @@ test('a crashed daemon does not resume its users after its failed disk has resyn
     'manager b; load seed=175 flushes=0.4 sectors=40; slow-disk a 0.29,; lag a b 15 data,; lag a c 14 data,; lag b a 9.1 data,; lag b c 47,; lag c a 19 data,; lag c b 18 data,; wait, 36 ms; invalidate-remote c a, until change 1; refuse-writes b,; crash b, until change 13; refuse-writes c, until change 1; mend b,; crash a,; crash c, until disk-operation 13; mend c';
   expect(findingOn('three-disks-linstor', steps)).toBeUndefined();
 });
+
+test.each([40, 57])(
+  'a read waits for an earlier one that writes its copy back, although the disks have become equal since (%i)',
+  (slow) => {
+    const world = `load seed=884 eager=1 flushes=0.03 reads=0.4 sectors=40; lag a b 43,; lag a c 69 data,; lag b c 6.7,; slow-disk b ${slow},`;
+    const steps =
+      'isolate e; pull c; fail d, until change 9; power-off a; mend c,; slow-disk a 24,; wait, 960 ms; mend d,; up a, 830 ms; detach d';
+    expect(findingOn('four-disks-client', world, steps)).toBeUndefined();
+  },
+);

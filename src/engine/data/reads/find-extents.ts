@@ -4,7 +4,7 @@ import { logicalBlockSize } from '../../facts/device-limits';
 import { type Device } from '../../model/objects';
 import { upToDateBacking } from './copies';
 import { awaitReadLease, holdsReadLease } from './read-lease';
-import { awaitsFormerPrimary, copiesMayDiffer, readNeedsUuid } from './settle-read';
+import { mayStillChange, copiesMayDiffer, readNeedsUuid } from './settle-read';
 
 /**
  * Up to `most` extents from `offset` on, none beyond `end`. Only an UpToDate disk of our own is asked: with quorum and
@@ -26,7 +26,7 @@ export function findExtents(
     upToDateBacking(device) === backing &&
     device.now.haveQuorum &&
     !readNeedsUuid(device) &&
-    !awaitsFormerPrimary(device, range) &&
+    !mayStillChange(device, range) &&
     !copiesMayDiffer(device, range);
   const unknown = (): void => done([{ length: end - offset, isHole: false }]);
   if (backing === undefined || !isUsable()) return device.resource.soon(unknown);

@@ -17,7 +17,7 @@ import { RangeWatch, readPeerCopies } from './copies';
 import { handleReadError } from './read-errors';
 import { awaitReadLease, holdsReadLease } from './read-lease';
 import { askForNewUuid } from '../../uuid/create-needed-uuid';
-import { awaitsFormerPrimary, copiesMayDiffer, differing, readAndSettle, readNeedsUuid } from './settle-read';
+import { mayStillChange, copiesMayDiffer, differing, readAndSettle, readNeedsUuid } from './settle-read';
 
 /** Milliseconds between two tries, and the longest wait for a peer that refuses reads to report its new state. */
 const PAUSE = 100;
@@ -30,7 +30,7 @@ export function startRead(request: ReadRequest): void {
   else if (device.io.flushFails !== undefined) answer(request, Errno.EIO);
   else if (!holdsReadLease(device, request.began)) awaitReadLease(device, () => startRead(request));
   else if (readNeedsUuid(device)) awaitNewUuid(request);
-  else if (awaitsFormerPrimary(device, request))
+  else if (mayStillChange(device, request))
     device.io.conflicts.push({ retryAfterConflict: () => startRead(request) });
   else if (copiesMayDiffer(device, request)) compareCopies(request);
   else submitRead(request);

@@ -42,9 +42,13 @@ const mayHaveOtherWrites = (peer: PeerDevice): boolean =>
   peer.now.pdsk !== DiskState.UpToDate &&
   (!peer.device.hasWritten || hasLostWrites(peer) || outOfSyncBits(peer) > 0);
 
-/** A node that was demoted by force has not waited for its writes, and one of them is still on its way to these sectors of our disk. */
-export const awaitsFormerPrimary = ({ io, resource }: Device, { sector, sectors }: SectorRange): boolean =>
-  io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined && !hasPrimaryPeer(resource);
+/**
+ * These sectors may still change without a new write: an earlier read has chosen a copy and is writing it back, or a node that was demoted by
+ * force has not waited for its write.
+ */
+export const mayStillChange = ({ io, resource }: Device, { sector, sectors }: SectorRange): boolean =>
+  io.intervals.find(sector, sectors, IntervalKind.SettlingRead) !== undefined ||
+  (io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined && !hasPrimaryPeer(resource));
 
 /** UUID flags that say that a peer's copy may differ. A peer that reports STABLE sent its UUIDs before our promotion. */
 const DOUBTS = UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY;
@@ -95,9 +99,6 @@ export function differing(
 export function readAndSettle(request: ReadRequest, again: () => void, plainly: () => void): void {
   const { device, sector, sectors, into } = request;
   const { intervals } = device.io;
-  // Two reads that overlap could prefer different copies, so they take turns.
-  if (intervals.find(sector, sectors, IntervalKind.SettlingRead) !== undefined)
-    return void device.io.conflicts.push({ retryAfterConflict: again });
   const overwritten: SectorRange[] = [];
   const watch = { intervalKind: IntervalKind.SettlingRead, serial: 0, sector, sectors, overwritten };
   intervals.forEach(sector, sectors, APP_WRITES, (write) => overwritten.push(write));
