@@ -31,10 +31,7 @@ export class KnownUuids {
   keepRefusing: NodeMask = NO_NODES;
   /** Nodes that get blocks of a later UUID than their bitmap's basis, but may not have taken that UUID (out-of-sync/bitmap-basis.ts). */
   servedAsTarget: NodeMask = NO_NODES;
-  /**
-   * Nodes that may have met third nodes since their bitmap UUID was set. If such a node is in sync with a third node
-   * that got all our writes, it need not have them all.
-   */
+  /** Nodes that have been members since their bitmap UUID was set, and may have got writes or a resync under that UUID. */
   mayHaveMetOthers: NodeMask = complement(NO_NODES);
 }
 

@@ -5,14 +5,7 @@ import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { goesFrom, goesTo } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
-import {
-  type Device,
-  directlyConnected,
-  ownNode,
-  type PeerDevice,
-  type Resource,
-  wantsBitmap,
-} from '../model/objects';
+import { type Device, ownNode, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 
@@ -27,9 +20,8 @@ export function setMembers(resource: Resource, members: NodeMask): void {
   const gone = (before | resource.reachedByOthers) & complement(members);
   resource.leftTogether = gone === NO_NODES ? resource.leftTogether & complement(members) : gone;
   resource.reachedByOthers &= complement(members);
-  const reached = members & complement(directlyConnected(resource));
   for (const device of resource.devices) {
-    device.known.mayHaveMetOthers |= reached;
+    device.known.mayHaveMetOthers |= members;
     if (device.backing === undefined) continue;
     const { superblock } = device.backing;
     superblock.members = members;

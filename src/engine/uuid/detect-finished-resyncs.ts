@@ -181,8 +181,9 @@ function followNode(device: Device, from: number, to: number): void {
     else setSlot(device, target.bitmapIndex);
     return;
   }
-  // Otherwise the old bits stay: `to` may have been resynced while `from` still got our writes, and has received none since.
-  if (!hasNode(device.known.mayHaveMetOthers, to)) copySlot(device, source.bitmapIndex, target.bitmapIndex);
+  // Equal UUIDs mean equal data only if both nodes have been away all the time. Otherwise the old bits stay.
+  const isExact = ![from, to].some((node) => hasNode(device.known.mayHaveMetOthers, node));
+  if (isExact) copySlot(device, source.bitmapIndex, target.bitmapIndex);
   for (const slot of slots) mergeSlot(device, slot, target.bitmapIndex);
 }
 

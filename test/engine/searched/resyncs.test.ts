@@ -61,3 +61,12 @@ test('a disk that has missed a failed write does not report a disconnected peer 
     'manager b; fail b; force-disconnect e a; reset b e,; cut c b, until disk-operation 3; stop-service';
   expect(findingOn('five-disks', steps)).toBeUndefined();
 });
+
+test.each(['reset a c', 'unplug a c'])(
+  "a node that goes back to a sync target's UUID keeps its bits for the writes that only the target got (%s)",
+  (fault) => {
+    const steps =
+      'throttle 1; write,; reset b a, until disk-operation 1; invalidate-remote a c, until disk-operation 3; wait, 0.19 ms; invalidate-remote c d, until disk-operation 4; wait, 9.5 ms; reset a d, until disk-operation 2';
+    expect(findingOn('four-disks-linstor', steps, fault)).toBeUndefined();
+  },
+);
