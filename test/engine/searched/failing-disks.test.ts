@@ -40,3 +40,10 @@ test('a write that waits for the activity log is not submitted after a forced de
     'load writers=4; lag a b 79,; hold c a, 33 ms; kill c; up c; heal a c; slow-disk a 8.6,; pull b; resize a; mend b,; hold b a; heal a b,; lag a b 12,; slow-disk b 75,; wait, until c: -> Outdated; fail a';
   expect(findingOn('two-disks-client-both', steps)).toBeUndefined();
 });
+
+test("a slow node's report does not clear the bit of a write that the Primary's failed disk lacks", () => {
+  const world =
+    'load seed=336 writers=8 burst=0 later=2 eager=1 flushes=0.4 reads=0.4 sectors=12 scatter=0.3; lag a d 1.4 control,; jitter a d 0.89,; slow-disk c 53,; slow-helpers a 950; slow-helpers b 2800; slow-helpers c 1100,';
+  const steps = 'wait, 230 ms; freeze e; wait, 66000 ms; refuse-writes a';
+  expect(findingOn('four-disks-client-linstor', world, steps)).toBeUndefined();
+});

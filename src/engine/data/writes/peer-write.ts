@@ -143,13 +143,18 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
       return void conflicts.push(this);
     this.stage = 'on-disk';
     noteOverwritten(device, this, this.peerDevice);
-    // The sender has no usable disk: its disk will lack this write when it is attached again.
-    if (now.pdsk < DiskState.Inconsistent && bitmapSlot >= 0)
-      this.backing.bitmap.setRange(bitmapSlot, this.sector, this.sectors);
+    if (now.pdsk < DiskState.Inconsistent && bitmapSlot >= 0) this.setBitsForSender();
     device.io.countWritten(this.sectors);
     // Protocol B. The ack is sent only now, because a write that still waits is dropped if the connection is lost.
     if (this.flags & DP.SEND_RECEIVE_ACK) sendAck(this.peerDevice, 'P_RECV_ACK', this);
     writeLocally(device, this.backing, this, this);
+  }
+  /** The sender's disk will lack this write when it is attached again. A slower node may still report that disk as in sync. */
+  private setBitsForSender(): void {
+    const { sector, sectors, dagtag } = this;
+    const { device, bitmapSlot, peerNodeId } = this.peerDevice;
+    this.backing.bitmap.setRange(bitmapSlot, sector, sectors);
+    device.io.recentWrites.note(peerNodeId, { sector, sectors, dagtag, mask: ~(1 << peerNodeId) });
   }
 
   onDiskDone(error: ErrnoCode): void {
