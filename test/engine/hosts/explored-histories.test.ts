@@ -1,5 +1,5 @@
 /** The shortest histories in which two or three faults once lost a write, read old data, needed an operator or cost a full sync. */
-import { layouts, promisedLayouts } from '../../../src/simulation/explorer/layouts';
+import { promisedLayouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 import { findingOn } from '../../simulation/on-layout';
