@@ -53,17 +53,13 @@ const LOOK = 1000;
 /** *In commit.* The other peers are told only after the connection's cleanup, since the Primary's last writes may not be on disk yet. */
 export function noteLostPrimary(lost: Connection, lostBeforeBy: NodeMask): void {
   const peers = lost.resource.devices.flatMap(({ peerDevices }) => peerDevices);
-  const inSync = mayHaveBeenSkipped(lost) ? [] : peers.filter((peer) => outOfSyncBits(peer) === 0);
+  const inSync = peers.filter((peer) => outOfSyncBits(peer) === 0);
   lost.lostPrimary = {
     stage: 'untold',
     lostBeforeBy,
     inSync: new Map(inSync.map((peer) => [peer, peer.device.size])),
   };
 }
-
-/** A disk joined the lost Primary after a write that has no peer ack: it may report the same dagtag as we do, yet lack that write. */
-const mayHaveBeenSkipped = ({ io }: Connection): boolean =>
-  (io.unacked.first()?.dagtag ?? Infinity) < io.lastJoin;
 
 /** *In commit.* Once either disk is lost, equal dagtags no longer show that this peer has the lost Primary's writes. */
 export function noteFailedDisk(node: DeviceChange, { peerDevice, new: now }: PeerDeviceChange): void {

@@ -283,6 +283,7 @@ export interface ReceiveEpoch {
 export interface PeerWrite extends SectorRange {
   readonly peerDevice: PeerDevice;
   readonly dagtag: number;
+  readonly isWaiting: boolean;
   readonly finished: boolean;
   readonly holdsExtents: boolean;
   /** Only its out-of-sync bits record that a node may lack the write: it has left the activity log, or its peer ack will not set them. */

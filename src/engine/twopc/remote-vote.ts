@@ -16,6 +16,7 @@ import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { agreesToResize } from '../size/cluster-resize';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
+import { hasUuidUnderWay } from '../uuid/await-followers';
 import { editRemoteChange, foreseenTarget, joiningPeer, remoteOptions } from './remote-edit';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */
@@ -25,6 +26,7 @@ export function validate(remote: RemoteTransaction): Vote {
     const device = resource.volume(remote.packet.volume);
     return device && agreesToResize(device, remote.resize.ddsFlags, remote.parents) ? 'yes' : 'no';
   }
+  if (isFarPromotion(remote) && resource.devices.some(hasUuidUnderWay)) return 'retry';
   if (affected === undefined && isFarPromotion(remote)) return vote(remote, checkFarPromotion(resource));
   if (affected && (isOfferOfOtherData(remote, affected) || isOfferOfOldData(remote, affected))) return 'no';
   if (isOfferBeforeOurEnd(remote) || countsOnFormerState(remote)) return 'retry';

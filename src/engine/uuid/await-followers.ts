@@ -36,6 +36,13 @@ const hasLeftMeanwhile = (peer: PeerDevice): boolean =>
 const hasYetToConfirm = (peer: PeerDevice, uuid: bigint): boolean =>
   isFollower(peer) && peer.uuids !== undefined && !sameUuid(peer.uuids.currentUuid, uuid);
 
+/** We were demoted, and our last UUID may still be on its way. If the next Primary created one too, each node would take the other's. */
+export const hasUuidUnderWay = (device: Device): boolean =>
+  !device.resource.isPrimary &&
+  device.newUuid.isBeingCreated &&
+  !device.newUuid.isBeingStored &&
+  device.peerDevices.some((peer) => hasYetToConfirm(peer, currentUuidOf(device)));
+
 /**
  * Calls `done` when writes may continue, possibly at once; `former` is the previous current UUID. For a diskless Primary see
  * data/writes/confirm-uuid.ts.

@@ -29,7 +29,13 @@ import { forgetCrash, noteMayLackWrites } from './last-writes';
 import { noteNewCurrentUuid } from './note-node-data';
 import { rotateIntoBitmapSlots } from './rotate';
 import { rememberCurrent, setCurrentUuid } from './stored-uuids';
-import { exposeNewUuid, noteUnannounced, noteUnusedOnDisk, takeUuidsToAnnounce } from './unused-uuids';
+import {
+  exposeNewUuid,
+  noteUnannounced,
+  noteUnusedOnDisk,
+  takeBackIfReplaced,
+  takeUuidsToAnnounce,
+} from './unused-uuids';
 
 /** `settled`: the UUIDs are on disk and announced, or none were needed. */
 type Settled = (settled: boolean) => void;
@@ -97,6 +103,7 @@ function beginOnDisk(device: Device, onRotated: () => void, done: Settled): void
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {
     stored();
+    if (error === 0) takeBackIfReplaced(device);
     // The new UUID was withdrawn meanwhile.
     if (sameUuid(superblock.currentUuid, before.currentUuid)) return done(false);
     if (error === 0 && device.now.disk >= DiskState.Negotiating) {

@@ -5,10 +5,11 @@
 import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
-import { hasDisk, isConnected, weakNodes } from '../facts/derived';
+import { hasDisk, hasPrimaryPeer, isConnected, weakNodes } from '../facts/derived';
 import { follows } from '../facts/node-data';
 import { establishedPeers } from '../facts/peer-devices';
 import { chainOf, equivalentUuids, ownSlot, predecessorOfUnused, skippedUuids } from '../facts/unused-uuid';
+import { changedField } from '../model/change-words';
 import { relationTo, reportsUuid, sameUuid, withoutPrimaryBit } from '../model/lineage';
 import { hasUnstoredUuid, superblockOf, syncMetadata } from '../model/meta-data';
 import { hex16, logLine } from '../model/object-log';
@@ -101,6 +102,14 @@ export function takeBackOnAttach(device: Device): void {
 /** Another node is about to use our data, and does not know a UUID that we, a former Primary, are still storing (as on a hanging disk). */
 export function takeBackUnstored(device: Device): void {
   if (hasUnstoredUuid(device) && device.resource.now.role !== Role.Primary) takeBackOnDisk(device);
+}
+
+/** We were demoted while we stored a UUID, and the next Primary has our vote. It is too late to announce ours: the two could cross. */
+export function takeBackIfReplaced(device: Device): void {
+  const { resource } = device;
+  const { remote } = resource.twopc;
+  const isPromoting = remote !== undefined && changedField(remote.packet, 'role') === Role.Primary;
+  if (!resource.isPrimary && (isPromoting || hasPrimaryPeer(resource))) takeBackOnDisk(device);
 }
 
 /** A Primary that is about to use its UUID keeps it. It would create another at once, and on slow disks every handshake would meet one. */

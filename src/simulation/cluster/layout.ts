@@ -65,6 +65,8 @@ export const DEFAULT_LOAD = {
   /** The probability of a write to another extent, which the activity log has no room for, and its blocks. */
   scatter: 0,
   scattered: 1,
+  /** The probability that a step's burst begins with such a write. The log has room, so that later writes overtake it. */
+  cold: 0,
 };
 export type Load = Readonly<typeof DEFAULT_LOAD>;
 

@@ -39,6 +39,12 @@ const plain: ClusterSettings = {
   reopens: false,
 };
 
+function activityLogFor({ scatter, cold }: Load = DEFAULT_LOAD): ClusterSettings['disk'] {
+  // Less than drbd.conf allows, so that a device of two extents fills the activity log.
+  if (scatter > 0) return { 'al-extents': 1 };
+  return cold > 0 ? { 'al-extents': 1237 } : {};
+}
+
 /** Hosts are a, b, c, ... */
 export const nodeIdOf = (name = ''): number => (/^[a-z]$/.test(name) ? name.charCodeAt(0) - 97 : -1);
 
@@ -118,9 +124,7 @@ export function parseHistory(text: string): History {
     else if (extra !== undefined) extras = { ...extras, ...extra };
     else steps.push(parseStep(line));
   }
-  // Less than drbd.conf allows, so that a device of two extents fills the activity log.
-  if ((extras.load?.scatter ?? 0) > 0)
-    settings = { ...settings, disk: { ...settings.disk, 'al-extents': 1 } };
+  settings = { ...settings, disk: { ...settings.disk, ...activityLogFor(extras.load) } };
   const managed = manager === undefined ? undefined : { ...layoutOf(settings, manager), ...extras };
   return { settings, steps, managed };
 }

@@ -16,7 +16,7 @@ import { World } from '../world/world';
 import { Availability } from './availability';
 import { CopiesInFlight } from './copies-in-flight';
 import { type Finding, type FindingKind } from './finding';
-import { isAsynchronous, type Layout, longestTimeout } from '../cluster/layout';
+import { DEFAULT_LOAD, isAsynchronous, type Layout, longestTimeout } from '../cluster/layout';
 import { ManagedNode } from './managed-node';
 import { statusHash } from './node-status';
 import { Promoter } from './promoter';
@@ -200,9 +200,10 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   }
   private readLog(node: ManagedNode, line: string): void {
     this.watcher?.logged(node, line);
+    const { scatter, cold } = this.layout.load ?? DEFAULT_LOAD;
     if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
       this.report('split-brain', `${node.letter} logs: ${line}`);
-    else if (!node.mayGetFullSync && !this.layout.load?.scatter && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
+    else if (!node.mayGetFullSync && scatter + cold === 0 && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
       this.report('full-sync', `${node.letter} is synced as a whole`);
   }
 }

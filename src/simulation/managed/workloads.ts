@@ -86,6 +86,8 @@ export class Bursts implements Workload {
   work(cause: 'step' | 'status'): void {
     const { random, load, requests } = this;
     if (cause === 'status') return void (random.chance(load.eager) && this.burst(random.between(1, 4)));
+    if (load.cold > 0 && requests.isRunning && random.chance(load.cold))
+      requests.scatter(0, 1, () => undefined);
     this.burst(load.burst);
     for (let count = 0; count < load.later; count++)
       requests.after(random.logUniform(EARLIEST_BURST, LATEST_BURST), () => this.burst(3));

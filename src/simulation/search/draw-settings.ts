@@ -18,6 +18,7 @@ const drawLoad = (random: RandomStream): Load => ({
   sectors: random.pick([0, 0, 12, 40]),
   scatter: random.pick([0, 0, 0, 0, 0.3]),
   scattered: random.chance(0.1) ? 1024 : 1,
+  cold: random.split('cold').pick([0, 0, 0.2, 0.5]),
 });
 
 /** A plain world has one volume, no random delays, and an application that commits one write at a time. */

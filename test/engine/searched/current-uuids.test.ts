@@ -130,3 +130,18 @@ test('a Primary creates a new UUID after its disk has taken the exposed one in a
     'manager b; slow-attach b 1200; refuse-writes b, until change 1; half-reset b a, until disk-operation 7; wait, 30 ms; mend b,; wait, until change 1; refuse-writes b,; wait, until disk-operation 2; mend b,; wait, until disk-operation 1; half-reset b a';
   expect(findingOn('tiebreaker-linstor', steps)).toBeUndefined();
 });
+
+describe("the UUID of a demoted Primary does not cross the next Primary's", () => {
+  const steps = 'lag b a 150 data,; lag b c 130 data,';
+  test.each([
+    ['is on its way at the vote for the promotion', `slow-disk b 87,; ${steps}`],
+    ['is stored between the vote and the commit', `slow-disk b 180,; ${steps}; lag c b 60 data,`],
+  ])('if it %s', (_, delays) => {
+    expect(findingOn('three-disks-io-error', 'manager b', delays, 'down b, 8.2 ms; crash a')).toBeUndefined();
+  });
+
+  test('beside a tiebreaker', () => {
+    const delays = 'slow-disk b 145,; lag b c 101 data,; lag b a 56 data,; lag a b 159,';
+    expect(findingOn('tiebreaker', 'manager b', delays, 'down b, 8 ms; reset b c')).toBeUndefined();
+  });
+});

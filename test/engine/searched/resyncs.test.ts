@@ -70,3 +70,20 @@ test.each(['reset a c', 'unplug a c'])(
     expect(findingOn('four-disks-linstor', steps, fault)).toBeUndefined();
   },
 );
+
+describe('a write overtakes one that waits for the activity log, and the Primary is lost', () => {
+  test.each([1, 2, 5, 7])('the remaining disks become equal (seed %i)', (seed) => {
+    const load = `load seed=${seed} writers=4 burst=16 flushes=0.15 reads=0.2 cold=0.4`;
+    const steps = `slow-disk b 3,; slow-disk c 3,; lag a c 5 data, ${seed === 7 ? 0.3 : 0.7} ms; kill a`;
+    const { finding, trace } = tracedOn('three-disks', load, steps);
+    expect(trace.join('\n')).toContain("No reconciliation resync even though 'a' disappeared");
+    expect(finding).toBeUndefined();
+  });
+
+  test('also if the two writes are for different volumes', () => {
+    const load =
+      'luck 95924; volumes 2; load seed=695 writers=4 burst=16 later=6 think=10 flushes=0.15 scatter=0.3';
+    const steps = 'slow-disk a 1.3,; lag c a 0.96,; crash c';
+    expect(findingOn('two-disks-client-io-error', load, steps)).toBeUndefined();
+  });
+});

@@ -204,10 +204,22 @@ export function setUnackedBitsForSource(source: PeerDevice): void {
   for (const write of unackedOfOthers(source)) setOutOfSync(source, write);
 }
 
+/**
+ * Another disk at the same position in the lost Primary's stream has the same writes. Not if that disk joined after a write that has no
+ * peer ack, nor if a write has overtaken one that still waits here: that one is cancelled, and our position ends before both.
+ */
+function positionDescribesDisk({ io }: Connection): boolean {
+  const writes = io.unacked.all();
+  const hasOvertaken = (write: PeerWrite, index: number): boolean =>
+    !write.isWaiting && writes[index - 1]?.isWaiting === true;
+  return (writes[0]?.dagtag ?? Infinity) >= io.lastJoin && !writes.some(hasOvertaken);
+}
+
 /** Steps 5 and 7-9 of engine.md 6.1: the streams are gone. */
 export function drainConnection(connection: Connection, done: () => void): void {
   const { io, resource } = connection;
   io.life++;
+  if (!positionDescribesDisk(connection)) connection.lostPrimary?.inSync.clear();
   if (io.activeDiskIo > 0) setUnackedBits(connection);
   for (const peerDevice of connection.peerDevices) {
     dropRequests(peerDevice);
