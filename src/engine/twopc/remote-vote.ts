@@ -3,6 +3,7 @@ import { StateCode, stateCodeText } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { currentUuidOf, isDetached, isSetTo, isTakenForUpToDate } from '../facts/data-trust';
 import { actsAsEstablished, isInResync, isStartingSync } from '../facts/derived';
+import { hasUuidUnderWay } from '../facts/followers';
 import { isAboutToLeaveBehind, needsUuidBeforePeerLeaves } from '../facts/left-in-order';
 import { hasOwnData } from '../facts/node-data';
 import { openersInShort } from '../facts/opener-texts';
@@ -16,7 +17,6 @@ import { type RemoteTransaction, type Vote } from '../model/twopc-state';
 import { agreesToResize } from '../size/cluster-resize';
 import { yieldToNewerData } from '../state/force-secondary';
 import { changeState } from '../state/transaction';
-import { hasUuidUnderWay } from '../uuid/await-followers';
 import { editRemoteChange, foreseenTarget, joiningPeer, remoteOptions } from './remote-edit';
 
 /** Would the change be possible here? (engine.md 7.3 step 5) */

@@ -3,10 +3,9 @@
  * completes under it: a peer that lost power earlier would have the write, but the same UUID as a node that lacks it.
  * The exception is a peer that lags under protocol A, which may lose the last writes anyway.
  */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { ConnectionState } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
-import { isVerify, peerSays } from '../facts/derived';
+import { hasYetToConfirm, isFollower } from '../facts/followers';
 import { follows } from '../facts/node-data';
 import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
@@ -23,25 +22,9 @@ const PING_AFTER_MILLISECONDS = 2000;
 const isOverdue = ({ options: { koCount, timeout } }: Connection, milliseconds: number): boolean =>
   koCount > 0 && milliseconds >= koCount * timeout * 100;
 
-const isFollower = (peer: PeerDevice): boolean =>
-  peer.connection.capabilities.followsNewUuids &&
-  (peer.now.repl === ReplicationState.Established || confirmsInVerify(peer)) &&
-  peer.now.pdsk === DiskState.UpToDate;
-/** During a verify, a kernel module confirms no new UUID, nor does a release of udrbd that knows no bad blocks. */
-const confirmsInVerify = (peer: PeerDevice): boolean =>
-  isVerify(peer.now.repl) && peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
 /** The peer was to take the new UUID, but left while we stored it: no bitmap UUID records which UUID it has. */
 const hasLeftMeanwhile = (peer: PeerDevice): boolean =>
   !follows(peer) && peer.bitmapSlot >= 0 && peer.slot?.bitmapUuid === 0n;
-const hasYetToConfirm = (peer: PeerDevice, uuid: bigint): boolean =>
-  isFollower(peer) && peer.uuids !== undefined && !sameUuid(peer.uuids.currentUuid, uuid);
-
-/** We were demoted, and our last UUID may still be on its way. If the next Primary created one too, each node would take the other's. */
-export const hasUuidUnderWay = (device: Device): boolean =>
-  !device.resource.isPrimary &&
-  device.newUuid.isBeingCreated &&
-  !device.newUuid.isBeingStored &&
-  device.peerDevices.some((peer) => hasYetToConfirm(peer, currentUuidOf(device)));
 
 /**
  * Calls `done` when writes may continue, possibly at once; `former` is the previous current UUID. For a diskless Primary see
