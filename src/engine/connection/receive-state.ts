@@ -102,6 +102,8 @@ export function receiveState(peerDevice: PeerDevice, packet: PacketOf<'P_STATE'>
   // The UUIDs that each side compared crossed in transit; in a new handshake both compare the same ones.
   if (contradictsUs(peerDevice, announced))
     return reconnectBecause(peerDevice, 'Both sides are at the same end of a resync');
+  if (!connecting && comparedFormerDisk(peerDevice, announced))
+    return reconnectBecause(peerDevice, "The peer's disk has changed during the handshake");
   // The peer has missed what we sent before it had the volume.
   if (announced.conn === ReplicationState.Off) announceVolume(peerDevice);
   answerAttach(peerDevice, announced);
@@ -164,6 +166,10 @@ const returnsWithoutWrites = (peer: PeerDevice, disk: DiskState): boolean =>
 /** Both sides wait in the same bitmap exchange state, or each took the other's bitmap as the reply to its own and became source. */
 const contradictsUs = ({ now }: PeerDevice, { conn }: PeerState): boolean =>
   conn === now.repl && (isBitmapExchange(conn) || conn === ReplicationState.SyncSource);
+
+/** The peer's vote has overtaken its packets for this handshake, and we took those of an aborted one, in which it had a disk. */
+const comparedFormerDisk = ({ reportedDisk }: PeerDevice, { conn, disk }: PeerState): boolean =>
+  conn === ConnectionState.Connecting && isDetached(disk) && !isDetached(reportedDisk);
 
 const isInSync = ({ repl, pdsk }: PeerDeviceState): boolean =>
   repl === ReplicationState.Established && pdsk === DiskState.UpToDate;

@@ -107,7 +107,7 @@ function countsOnFormerState(remote: RemoteTransaction): boolean {
     peer.now.repl > ReplicationState.Off &&
     (peer.now.pdsk === DiskState.UpToDate
       ? !isForced && hasMissedOurUuid(peer)
-      : isTakenForUpToDate(peer) || (!isForced && mayOvertakeState(peer)));
+      : isTakenForUpToDate(peer) || (!isForced && (mayOvertakeState(peer) || isOlderThanItSays(peer))));
   return isFarPromotion(remote) && initiator?.peerDevices.some(isMisled) === true;
 }
 
@@ -117,6 +117,13 @@ const hasMissedOurUuid = ({ resource, device, slot, peerUuid }: PeerDevice): boo
   !resource.isPrimary &&
   isSetTo(slot?.bitmapUuid ?? 0n, peerUuid) &&
   !sameUuid(peerUuid, currentUuidOf(device));
+
+/** We gave our vote to this disk since our exposed UUID outdates it. It may have compared with what we sent in an aborted handshake. */
+const isOlderThanItSays = ({ resource, device, now, reportedDisk }: PeerDevice): boolean =>
+  resource.usesQuorum &&
+  isDetached(device.now.disk) &&
+  now.pdsk === DiskState.Outdated &&
+  reportedDisk === DiskState.UpToDate;
 
 /**
  * Our disk has just ceased to be UpToDate, and the peer may rely on it: our vote, on the control stream, would overtake the P_STATE. Beside

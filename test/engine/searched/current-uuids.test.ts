@@ -1,6 +1,6 @@
 /** Histories from the search that need a new current UUID, a vote for one, or its withdrawal. */
 import { playStep, withCluster } from '../../../src/simulation/managed/play-managed';
-import { findingOn, historyOn } from '../../simulation/on-layout';
+import { findingOn, historyOn, tracedOn } from '../../simulation/on-layout';
 
 test.each([
   ['c', 'three-disks-client', 'isolate a, until d: sending new; power-off b; heal a b; up b'],
@@ -143,5 +143,19 @@ describe("the UUID of a demoted Primary does not cross the next Primary's", () =
   test('beside a tiebreaker', () => {
     const delays = 'slow-disk b 145,; lag b c 101 data,; lag b a 56 data,; lag a b 159,';
     expect(findingOn('tiebreaker', 'manager b', delays, 'down b, 8 ms; reset b c')).toBeUndefined();
+  });
+});
+
+describe('a voter loses its disk between two handshakes, and its vote overtakes the packets of the second', () => {
+  const stepsWith = (lag: number): string =>
+    `slow-disk a 1.4,; lag c a 150 data,; lag c b ${lag} data,; power-off b; up b, until disk-operation 4; replace c, until change 4; force-disconnect a c, until disk-operation 2; power-off a, until disk-operation 3; refuse-writes c`;
+
+  test.each([90, 210, 700])('the older disk is not promoted (%i ms)', (lag) => {
+    expect(findingOn('three-disks-linstor', stepsWith(lag))).toBeUndefined();
+  });
+
+  test('both compare again', () => {
+    const { trace } = tracedOn('three-disks-linstor', stepsWith(210));
+    expect(trace.join('\n')).toContain("The peer's disk has changed during the handshake");
   });
 });
