@@ -32,12 +32,13 @@ const isCatchingUp = ({ peerDevices, resource }: Connection): boolean =>
   resource.twopc.asksForResync || peerDevices.some(({ now }) => isStale(now.pdsk));
 
 /** Returns a function, to be called at every poll, that tells whether a disk hangs here or on another node: no peer can connect then. */
-function watchForHang({ devices, host }: Resource): () => boolean {
+function watchForHang({ devices, host, io: { flushes } }: Resource): () => boolean {
   let [work, workedAt] = [-1, 0];
   return () => {
     const now = host.ports.scheduler.now();
     const done = devices.reduce((sum, { io }) => sum + io.completedUpTo + io.readSectors, 0);
-    if (done !== work || devices.every(({ io }) => io.upperPending === 0)) [work, workedAt] = [done, now];
+    const isIdle = flushes.length === 0 && devices.every(({ io }) => io.upperPending === 0);
+    if (done !== work || isIdle) [work, workedAt] = [done, now];
     return now - workedAt > HANGS || devices.some(({ io }) => (io.diskWatch?.longestWait ?? 0) > HANGS);
   };
 }

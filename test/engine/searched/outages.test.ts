@@ -49,3 +49,11 @@ test('a refused reload keeps no vote for a disk that its own disconnect has left
     'c is replaced although a majority is well and connected',
   );
 });
+
+test.each([
+  ['a write', 'hang b,'],
+  ['a flush', 'write,; hang b,'],
+])('a Primary goes on waiting for a reloaded peer while %s waits for a disk that hangs', (_, hang) => {
+  const steps = `await-restarts; ${hang}; reload c, 60000 ms; expect-no-errors`;
+  expect(findingOn('three-disks-io-error', steps)).toBeUndefined();
+});
