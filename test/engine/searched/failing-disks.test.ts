@@ -31,6 +31,17 @@ test('what a Primary reads from a peer while its disk is Consistent stays when t
   expect(findingOn('two-disks-client-io-error', steps)).toBeUndefined();
 });
 
+test.each([
+  ['b', 'c'],
+  ['c', 'b'],
+])(
+  'a new diskless Primary compares the copies until %s has reported the failed write that %s lacks',
+  (has, lacks) => {
+    const steps = `lag d ${has} 15,; lag ${has} a 200 data,; hold d ${lacks}, 27 ms; pull a`;
+    expect(findingOn('three-disks-client-io-error', steps)).toBeUndefined();
+  },
+);
+
 test('a sync source that fails every read is detached, so that its target turns to another', () => {
   expect(findingOn('three-disks-io-error', 'down c; unplug a b; fail a reads; up c')).toBeUndefined();
 });

@@ -16,6 +16,7 @@ import { overlap, type SectorRange, without } from '../../model/sector-range';
 import { WriteRequest } from '../../model/write-request';
 import { whenAll } from '../../when-all';
 import { wakeConflicts } from '../conflicts';
+import { namesAsPrimary } from '../peers';
 import { startWrite, writeFlow } from '../writes/admit-write';
 import { answer } from './ask-peer';
 import { readOwnCopy, readPeerCopies, upToDateBacking } from './copies';
@@ -50,8 +51,9 @@ export const mayStillChange = ({ io, resource }: Device, { sector, sectors }: Se
   io.intervals.find(sector, sectors, IntervalKind.SettlingRead) !== undefined ||
   (io.intervals.find(sector, sectors, IntervalKind.PeerWrite) !== undefined && !hasPrimaryPeer(resource));
 
-/** UUID flags that say that a peer's copy may differ. A peer that reports STABLE sent its UUIDs before our promotion. */
-const DOUBTS = UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY;
+/** UUIDs that report STABLE or name another Primary are from before our promotion, and the peer may have set bits since. */
+const hidesDifferences = (peer: PeerDevice): boolean =>
+  peerSays(peer, UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY) || !namesAsPrimary(peer, peer.resource.nodeId);
 
 const differsFromServers = (peer: PeerDevice): boolean =>
   peerSays(peer, OWN_UUID_FLAGS) &&
@@ -59,7 +61,7 @@ const differsFromServers = (peer: PeerDevice): boolean =>
     (other) =>
       other !== peer &&
       servesData(other) &&
-      (peerSays(peer, DOUBTS) || peer.uuids?.bitmapUuids[other.peerNodeId] !== 0n),
+      (hidesDifferences(peer) || peer.uuids?.bitmapUuids[other.peerNodeId] !== 0n),
   );
 
 function differsFromUs(peer: PeerDevice, { sector, sectors }: SectorRange): boolean {
