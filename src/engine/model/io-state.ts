@@ -1,5 +1,6 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
 import { type OpenerIdentity } from '../application-io';
+import { type BackingDevice } from '../disk/backing-device';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
 import { type ErrnoCode, type Scheduler, type TimerHandle } from '../ports';
 import { SingleTask } from '../single-task';
@@ -303,6 +304,8 @@ export interface PeerWrite extends SectorRange {
 /** A read for a peer (data/reads/peer-read.ts). */
 export interface PeerRead extends SectorRange {
   readonly peerDevice: PeerDevice;
+  /** The disk that it has read from. */
+  readonly backing: BackingDevice | undefined;
   readonly awaitedDagtag: number;
   /** Instead of a dagtag: the sequence number of our P_FLUSH_REQUESTS that the Primary has to answer. */
   readonly awaitedFlush: number;

@@ -80,3 +80,14 @@ test.each([40, 57])(
     expect(findingOn('four-disks-client', world, steps)).toBeUndefined();
   },
 );
+
+test.each([14, 30])(
+  'a resync ack that takes %i ms clears no bits on a source that has lost its cache and attached again',
+  (lag) => {
+    const world = `load seed=491 writers=2 burst=16 eager=0.2 flushes=0.03 reads=0.4; lag a b 42,; lag b a ${lag} control,; jitter b a 11,`;
+    const resync =
+      'remove c; kill a; kill b; up a; up b,; pull b,; write,; wait, until disk-operation 2; wait, 0.94 ms; mend b,; wait, until change 1';
+    const failure = 'wait, 250 ms; pull a, until disk-operation 2; mend a';
+    expect(findingOn('tiebreaker-linstor', world, resync, failure)).toBeUndefined();
+  },
+);

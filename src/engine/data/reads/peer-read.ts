@@ -63,7 +63,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private isAfterFlush = false;
   private readonly isForHole = this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
   private data: Uint8Array = NO_DATA;
-  private backing: BackingDevice | undefined;
+  backing: BackingDevice | undefined;
   private readonly life = this.peerDevice.connection.io.life;
   /** The verify that ran when the request came: a scrub requests digests too, and those must not count for a later verify. */
   private readonly verify = verifyTargetOf(this.peerDevice);

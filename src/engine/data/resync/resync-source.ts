@@ -14,7 +14,8 @@ export function resyncAcked(peerDevice: PeerDevice, sector: number, bytes: numbe
   read.acknowledged();
   io.countPending(-1);
   const bitmap = backingWithSlot(peerDevice)?.bitmap;
-  if (bitmap === undefined) return true;
+  // A disk that was attached since may no longer have the data that were sent: it may have lost its cache.
+  if (bitmap === undefined || device.backing !== read.backing) return true;
   if (!ok) {
     io.resync?.noteFailed(range.sectors);
     return true;
