@@ -87,3 +87,16 @@ describe('a write overtakes one that waits for the activity log, and the Primary
     expect(findingOn('two-disks-client-io-error', load, steps)).toBeUndefined();
   });
 });
+
+test.each(['crash a', 'kill a,; up a'])(
+  'a Primary does not resync a node again and again while that one waits in vain for a bitmap (%s)',
+  (loss) => {
+    const before =
+      'wait, 0.6 ms; crash c,; suspend-io a, until change 1; resume-io a, until disk-operation 1; refuse-writes b,; refuse-writes c';
+    const attach = 'mend c,; mend b,; slow-disk b 2.8,; wait, until change 1; wait, 0.74 ms';
+    const { finding, trace } = tracedOn('three-disks', before, attach, loss);
+    expect(finding).toBeUndefined();
+    expect(trace.join('\n')).toContain('No bitmap for the resync');
+    expect(trace.filter((line) => line.includes('Began resync as SyncTarget')).length).toBeLessThan(10);
+  },
+);

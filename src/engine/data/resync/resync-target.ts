@@ -3,9 +3,9 @@ import { ReplicationState } from '../../../control/contract/states';
 import { FEATURE, maxBioSize } from '../../../wire/features';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isZero } from '../../disk/keep-holes';
-import { awaitsFlush, isConnected } from '../../facts/derived';
+import { awaitsFlush, hasPrimaryPeer, isConnected } from '../../facts/derived';
 import { APP_WRITES, IntervalKind } from '../../model/interval-set';
-import { type PeerDevice } from '../../model/objects';
+import { type Device, type PeerDevice } from '../../model/objects';
 import { pauseReading } from '../../model/packet-handler';
 import { decideRate, leastRequest, paceOf } from '../../model/rate-controller';
 import { rateSettings, ResyncRequest, type TargetRun } from '../../model/resync-run';
@@ -222,6 +222,10 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
 const sourcePrepares = ({ session: { lastReplState } }: PeerDevice): boolean =>
   lastReplState === ReplicationState.WFBitMapS;
 
+/** While we wait for another peer's bitmap, our disk is Outdated at best. A Primary would then create a new UUID and resync us again. */
+const wouldEndOutdated = ({ resource, peerDevices }: Device): boolean =>
+  hasPrimaryPeer(resource) && peerDevices.some(({ now }) => now.repl === ReplicationState.WFBitMapT);
+
 /** True if the resync is over, or is being ended. */
 export function checkPassEnd(run: TargetRun): boolean {
   const { device, bitmapSlot } = run.peerDevice;
@@ -243,6 +247,7 @@ export function checkPassEnd(run: TargetRun): boolean {
     run.scanFrom(0);
     return storeBitsBeforePass(run);
   }
+  if (wouldEndOutdated(device)) return false;
   passEnded(run, backing, () => scheduleTick(run, 0));
   return true;
 }
