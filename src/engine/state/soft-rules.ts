@@ -24,6 +24,7 @@ import {
   type StateChange,
 } from '../model/state-change';
 import { NO_NODES } from '../node-mask';
+import { configuredOptions } from '../options';
 import { checkPeerDeviceRules } from './peer-device-rules';
 
 export function checkSoftRules(change: StateChange, options: ChangeOptions): StateCode | undefined {
@@ -93,7 +94,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
     return StateCode.NoUpToDateDisk;
   if (
     (change.old.role === Role.Secondary ||
-      (node.old.haveQuorum && !isCommit(options) && !addsDisk(node) && !waitsForResync(node))) &&
+      (node.old.haveQuorum && !isCommit(options) && !addsDisk(node) && !waitsForResync(node, options))) &&
     change.new.role === Role.Primary &&
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
@@ -124,7 +125,10 @@ const addsDisk = (node: DeviceChange): boolean =>
     (peer) => getsEstablished(peer) || goes(peer, 'pdsk', DiskState.Diskless, DiskState.Negotiating),
   );
 
-/** Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would stay different. */
-const waitsForResync = ({ device, peers }: DeviceChange): boolean =>
-  device.resource.options.onNoQuorum === 'suspend-io' &&
+/**
+ * Two UpToDate disks have out-of-sync bits. A Primary that needs both copies suspends I/O for that resync, or they would stay different.
+ * For a peer's request, a wait for some other node (restart/await-peer.ts) does not count: it may end before the resync does.
+ */
+const waitsForResync = ({ device: { resource }, peers }: DeviceChange, { tag }: ChangeOptions): boolean =>
+  (tag === 'remote' ? configuredOptions(resource.options) : resource.options).onNoQuorum === 'suspend-io' &&
   peers.some((peer) => actsAsEstablished(peer.old.repl) && peer.new.repl === ReplicationState.WFBitMapS);

@@ -57,3 +57,12 @@ test.each([
   const steps = `await-restarts; ${hang}; reload c, 60000 ms; expect-no-errors`;
   expect(findingOn('three-disks-io-error', steps)).toBeUndefined();
 });
+
+test.each([13_440, 13_460])(
+  'a resync that a peer asks for fails no I/O when the wait for a third node ends (%i ms)',
+  (later) => {
+    const world = 'load writers=4 burst=40 later=6 eager=1 flushes=0.03 think=1; slow-disk c 5,';
+    const steps = `kill b, ${later} ms; busy, 12 ms; crash c; expect-no-errors`;
+    expect(findingOn('three-disks-io-error', world, steps)).toBeUndefined();
+  },
+);
