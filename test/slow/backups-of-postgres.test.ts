@@ -16,7 +16,13 @@ const FUNCTIONS = `set -e
 pg() { runuser -u postgres -- ${VERSIONS}/${version}/bin/"$@"; }
 mount_at() { mount \${A%0}$2 $1/data; mount \${A%0}$(($2 + 1)) $1/wal; }
 start() { pg pg_ctl -D $1/data/db -w -t 200 -l $PWD/$1/log -o "-c listen_addresses= -k $PWD/$1" start || { cat $1/log; return 1; }; }
-stop() { if [ -e $1/data/db/postmaster.pid ]; then pg pg_ctl -D $1/data/db -m immediate stop; fi; }
+stop() {
+  [ -e $1/data/db/postmaster.pid ] || return 0
+  read -r server < $1/data/db/postmaster.pid
+  pg pg_ctl -D $1/data/db -m immediate stop || return
+  # pg_ctl waits only until that file is gone. The server keeps the mount busy until it has exited.
+  while grep -qs '^State:.[^Z]' /proc/$server/status; do sleep 0.05; done
+}
 sql() { pg psql -h $PWD/$1 -Atc "$2"; }`;
 
 const SET_UP = `chmod 755 . && mkdir -p {live,copy}/{data,wal}
