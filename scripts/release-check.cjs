@@ -28,14 +28,6 @@ const FORMER_NAMES = new Map([
 ]);
 const recordedSteps = () => stepsOf(suites, currentRuns(root, suites));
 
-function nameOfCode() {
-  const git = (...words) => spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? '';
-  const commit = git('log', '-1', '--format=%h of %cs');
-  const isChanged = git('status', '--porcelain', '--', '.', ':!*.md', ':!*/runs.txt') !== '';
-  const source = commit === '' ? '' : ` (commit ${commit}${isChanged ? ', with changes' : ''})`;
-  return `the programs with the hash \`${hashOfPrograms(root)}\`${source}`;
-}
-
 function chosenSteps(given) {
   const names = given.flatMap((name) => FORMER_NAMES.get(name) ?? name);
   const unknown = names.find((name) => !Object.hasOwn(suites, name));
@@ -69,7 +61,7 @@ function main() {
   const options = {
     scenarios: text,
     harness: text,
-    help: flag,
+    help: { ...flag, short: 'h' },
     page: orFromNpm('page'),
     'dry-run': orFromNpm('dry_run'),
   };
@@ -100,7 +92,7 @@ function main() {
     return 0;
   }
   const steps = recordedSteps();
-  writePages(root, pageOf(nameOfCode(), steps));
+  writePages(root, pageOf(hashOfPrograms(root), steps));
   writeCommitted(root, currentRuns(root, suites));
   for (const step of steps)
     console.log(

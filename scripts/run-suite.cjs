@@ -90,6 +90,9 @@ async function main([name, ...given]) {
   const isWhole = isRelease || suite.part === undefined;
   const times = { ended: Date.now(), seconds: Math.round(process.uptime()) };
   if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run, ...times }, suite.uses));
+  // jest exits with 0 when a filter matches no test.
+  if (words.length > 0 && run.status === 0 && run.cases === 0 && run.skipped > 0)
+    throw new Error(`all ${run.skipped} tests of '${name}' were skipped, so nothing is checked`);
   return run.status;
 }
 

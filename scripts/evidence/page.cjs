@@ -1,11 +1,12 @@
 'use strict';
-// EVIDENCE.md, and the figures that other pages take from it. Such a figure is a link with a title: [2,400 histories](EVIDENCE.md "STEP").
+// EVIDENCE.md, and the figures that other pages take from it. Such a figure is a link with a title: [2,400 histories passed](EVIDENCE.md "STEP").
 // The title is a step's name, or "steps" for the page's summary.
 const fs = require('node:fs');
 const path = require('node:path');
 
 const PAGE = 'EVIDENCE.md';
 const FIGURE = /\[[^\]]*\](\([./]*EVIDENCE\.md "([^"]*)"\))/g;
+const ROW = /^\| `(\S+)` \|[^|]*\| ([^|]*) \| ([^|]*) \|/gm;
 
 function resultOf({ suite, state, run, failures }) {
   const text = {
@@ -26,8 +27,8 @@ function rowOf(step) {
   return `| \`${name}\` | ${suite.what} | ${cases ?? 'not counted'} | ${resultOf(step)} |`;
 }
 
-/** `code` names what the steps ran on. */
-function pageOf(code, steps) {
+/** `hash` is that of the programs which the steps ran on. */
+function pageOf(hash, steps) {
   const count = (state) => steps.filter((step) => step.state === state).length;
   const others = { part: 'in part', incomplete: 'incomplete', failed: 'failed', missing: 'not run' };
   const summary = [
@@ -36,9 +37,9 @@ function pageOf(code, steps) {
   ].join(', ');
   return `# Evidence
 
-**The release check has ${steps.some(({ isOpen }) => isOpen) ? 'not passed' : 'passed'}** on ${code}: *${summary}*.
+**The release check has ${steps.some(({ isOpen }) => isOpen) ? 'not passed' : 'passed'}** on the programs with the hash \`${hash}\`: *${summary}*.
 
-[The release check](CONTRIBUTING.md#check-and-pack-a-release) writes this page. It says nothing of other programs, earlier or later.
+[The release check](CONTRIBUTING.md#check-and-pack-a-release) writes this page, and \`git log EVIDENCE.md\` names its commit. It says nothing of other programs, earlier or later.
 
 | step | what it checks | cases passed | result |
 | --- | --- | ---: | --- |
@@ -46,14 +47,17 @@ ${steps.map(rowOf).join('\n')}
 `;
 }
 
+/** A figure carries its result, so that the sentence around it cannot call a failed step passed. */
+function figureOf(cases, result) {
+  if (result.startsWith('passed')) return `${cases} passed`;
+  return result.startsWith('only') ? `${cases} passed in CI's part` : /[a-z][a-z ]*/.exec(result)[0];
+}
+
 /** The text with each figure as the page of evidence has it. */
 function withFigures(text, evidence) {
   const figures = new Map([
     ['steps', /: \*(.*)\*\.$/m.exec(evidence)?.[1]],
-    ...Array.from(evidence.matchAll(/^\| `(\S+)` \|[^|]*\| ([^|]*) \|/gm), ([, name, cases]) => [
-      name,
-      cases,
-    ]),
+    ...Array.from(evidence.matchAll(ROW), ([, name, cases, result]) => [name, figureOf(cases, result)]),
   ]);
   return text.replace(FIGURE, (_, target, name) => {
     if (figures.get(name) === undefined) throw new Error(`${PAGE} has no figure '${name}'`);

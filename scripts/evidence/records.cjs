@@ -46,15 +46,29 @@ function addRun(root, hash, run, files) {
   keep(root, [{ hash, ...run }]);
 }
 
+const isRun = ({ hash, name, isWhole, status, cases, skipped, lacks }) =>
+  [hash, name].every((text) => typeof text === 'string') &&
+  [status, cases, skipped].every(Number.isInteger) &&
+  typeof isWhole === 'boolean' &&
+  Array.isArray(lacks);
+
+function parseRun(line) {
+  try {
+    const run = JSON.parse(line);
+    return isRun(run) ? run : undefined;
+  } catch {
+    return undefined;
+  }
+}
+
 /** A line that cannot be read may be a failure, so it is not skipped. */
 function runsIn(root, name) {
   const file = path.join(root, name);
   return (fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '').split('\n').flatMap((line, index) => {
-    try {
-      return line.trim() === '' ? [] : JSON.parse(line.trim());
-    } catch {
+    const run = line.trim() === '' ? [] : parseRun(line.trim());
+    if (run === undefined)
       throw new Error(`${name}:${index + 1}: this is no complete record. Restore the line, or delete it`);
-    }
+    return run;
   });
 }
 const committedRuns = (root) => runsIn(root, COMMITTED);

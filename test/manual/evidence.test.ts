@@ -18,8 +18,11 @@ const root = path.join(__dirname, '../..');
 
 test('EVIDENCE.md says what the committed runs say', () => {
   const evidence = fs.readFileSync(path.join(root, 'EVIDENCE.md'), 'utf8');
-  const steps = stepsOf(require('../../scripts/suites.cjs'), committedRuns(root));
-  expect(evidence).toBe(pageOf(/\*\* on (.*): \*/.exec(evidence)?.[1], steps));
+  const suites = require('../../scripts/suites.cjs');
+  const runs: { name: string; hash: string }[] = committedRuns(root);
+  const hash = /the hash `(\w+)`/.exec(evidence)?.[1];
+  expect(evidence).toBe(pageOf(hash, stepsOf(suites, runs)));
+  expect(runs.filter((run) => suites[run.name].uses === undefined && run.hash !== hash)).toEqual([]);
 });
 
 test('the README and the manual have the figures of EVIDENCE.md', () => {
@@ -73,9 +76,22 @@ test('the page tells of earlier failures, and corrects the figures that link to 
   const evidence = pageOf('code', stepsOf({ one: SUITE, two: SUITE }, [FAIL, PASS]));
   expect(evidence).toContain('| 2,400 histories | passed; earlier runs that failed: 1 |');
   expect(withFigures('[20,000 histories](../EVIDENCE.md "one"), [all](EVIDENCE.md "steps")', evidence)).toBe(
-    '[2,400 histories](../EVIDENCE.md "one"), [1 of 2 steps passed whole, 1 not run](EVIDENCE.md "steps")',
+    '[2,400 histories passed](../EVIDENCE.md "one"), [1 of 2 steps passed whole, 1 not run](EVIDENCE.md "steps")',
   );
   expect(() => withFigures('[7](EVIDENCE.md "three")', evidence)).toThrow("no figure 'three'");
+});
+
+test.each([
+  ['failed', {}, [FAIL]],
+  ['not run', {}, []],
+  ['not run', { needs: 'FILES' }, []],
+  ['incomplete', {}, [{ ...PASS, lacks: ['SKIPPED: fio'] }]],
+  ["2,400 histories passed in CI's part", {}, [PART]],
+])('the figure of a step that has not passed whole says: %s', (figure, more, runs) => {
+  const evidence = pageOf('code', stepsOf({ one: { ...SUITE, ...more } }, runs));
+  expect(withFigures('[7 histories passed](EVIDENCE.md "one")', evidence)).toBe(
+    `[${figure}](EVIDENCE.md "one")`,
+  );
 });
 
 test('a run counts for the same programs of a later commit, and for no others', () => {
@@ -123,7 +139,9 @@ test('another clone goes on from the committed runs, and counts each once and in
   // A page about other programs loses no run.
   writeCommitted(tree, []);
   expect(runsOn(tree, 'abc')).toEqual([earlier, later]);
-  fs.truncateSync(path.join(tree, '.evidence/runs.txt'), 5);
-  expect(() => runsOn(tree, 'abc')).toThrow('.evidence/runs.txt:1: this is no complete record');
+  for (const line of ['{"has', 'null', '[]', JSON.stringify({ ...later, lacks: undefined })]) {
+    fs.writeFileSync(path.join(tree, '.evidence/runs.txt'), line);
+    expect(() => runsOn(tree, 'abc')).toThrow('.evidence/runs.txt:1: this is no complete record');
+  }
   fs.rmSync(tree, { recursive: true });
 });
