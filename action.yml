@@ -19,6 +19,17 @@ inputs:
 runs:
   using: composite
   steps:
+    - name: Look for Node 26
+      id: node
+      shell: bash
+      run: |
+        node "$GITHUB_ACTION_PATH/bin/check-node.cjs" || echo missing=true >>"$GITHUB_OUTPUT"
+    - name: Install Node 26
+      if: steps.node.outputs.missing == 'true'
+      uses: actions/setup-node@v6
+      with:
+        node-version: 26
+        package-manager-cache: false
     - name: Install udrbd
       shell: bash
       run: |

@@ -2,7 +2,7 @@
 const fs = require('node:fs');
 
 // ESM-only packages are mapped to one pre-bundled CommonJS file each (scripts/build.cjs makes them).
-const vendored = ['chevrotain', 'chalk', 'execa'];
+const vendored = ['chevrotain', 'chalk', 'commander', 'execa'];
 const common = {
   rootDir: __dirname,
   transform: { '\\.ts$': '<rootDir>/scripts/jest-esbuild.cjs' },
@@ -21,7 +21,7 @@ const common = {
 const { UDRBD_SUITE: suite, UDRBD_RELEASE: release } = process.env;
 /** They take minutes, and are suites of their own (scripts/suites.cjs). */
 const SUITES = ['slow/', 'kernel-peer/', 'stock-kernels/', 'soak/', 'shutdown/', 'install/', 'clients/']
-  .concat('upgrade/', 'power-cuts/', 'kubernetes/cluster/', 'simulation/(two-nodes|checker)')
+  .concat('upgrade/', 'older-nodes/', 'power-cuts/', 'kubernetes/cluster/', 'simulation/(two-nodes|checker)')
   .map((name) => `test/${name}`);
 const LONG_FILES = fs.readFileSync(`${__dirname}/test/long-files.txt`, 'utf8').match(/^test.*/gm);
 const RELEASE_ONLY = [

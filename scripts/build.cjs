@@ -14,13 +14,11 @@ const common = {
   bundle: true,
   platform: 'node',
   format: 'cjs',
-  target: 'node20',
+  target: 'node26',
   logLevel: 'warning',
   // All licence texts stand in one file, dist/licenses.txt.
   legalComments: 'none',
   metafile: true,
-  // For chevrotain; see there.
-  alias: { 'lodash-es': require.resolve('./small-lodash.mjs') },
   define: { __UDRBD_VERSION__: JSON.stringify(version) },
 };
 const programs = {
@@ -153,7 +151,7 @@ async function preparedGrammar() {
   );
   return JSON.stringify(analysis.exports.analyseGrammar());
 }
-const vendored = ['chevrotain', 'chalk', 'execa'];
+const vendored = ['chevrotain', 'chalk', 'commander', 'execa'];
 
 async function build() {
   fs.rmSync(path.join(dist, 'cache'), { recursive: true, force: true });
@@ -200,7 +198,7 @@ async function build() {
         ...common,
         entryPoints: [require.resolve('./vendor-entry.cjs')],
         outfile: `dist/vendor/${name}.cjs`,
-        alias: { ...common.alias, vendored: name },
+        alias: { vendored: name },
       }),
     );
   }

@@ -12,7 +12,7 @@ const LANES = [
     citations: 'node scripts/check-citations.cjs',
   },
   {
-    types: 'node node_modules/typescript-native/bin/tsc --noEmit',
+    types: 'tsc --noEmit',
     lint: 'oxlint --deny-warnings && oxfmt --check',
     unused: 'knip --no-progress --no-config-hints',
   },

@@ -46,7 +46,7 @@ function compile(name, schemas) {
     minify: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     outfile: path.join(root, `dist/${name}.cjs`),
     logLevel: 'warning',
   });

@@ -15,6 +15,7 @@ const IMAGE = 'localhost/udrbd-check';
 const PORT = 17788;
 /** A user that the image does not know. */
 const NOBODY_SPECIAL = 12345;
+const COPIED_NODE = 'udrbd-node tools /tmp/tools && ldd /tmp/tools/bin/node';
 
 function missing() {
   if (process.getuid?.() !== 0) return 'not root';
@@ -88,7 +89,7 @@ function fetchParts(folder, base, node) {
       folder,
       'mmdebstrap',
       '--variant=essential',
-      '--include=libstdc++6',
+      '--include=apt,libstdc++6,libatomic1',
       '--aptopt=Acquire::Retries "5"',
       '--dpkgopt=force-unsafe-io',
       'bookworm',
@@ -97,7 +98,7 @@ function fetchParts(folder, base, node) {
     fs.writeFileSync(path.join(folder, 'package.json'), '{}');
     // With --prefix npm would not read the machine's settings.
     const options = ['--ignore-scripts', '--no-audit', '--no-fund'];
-    execute(folder, 'npm', 'install', ...options, node, 'npm@10');
+    execute(folder, 'npm', 'install', ...options, node, 'npm@11');
     return true;
   } catch (error) {
     process.stderr.write(`${error}\n`);
@@ -184,6 +185,8 @@ async function replicate(hosts) {
   const role = beta.run('drbdadm', 'role', 'r0');
   if (role !== 'Secondary') throw new Error(`beta is ${role}`);
   alpha.run('udrbd-node', '--version');
+  if (!alpha.run('sh', '-c', COPIED_NODE).includes('/tmp/tools/bin/libatomic.so.1'))
+    throw new Error('the Node that the chart copies does not use the libatomic beside it');
   checkVersion('udrbd --version', alpha.run('udrbd', '--version'));
   for (const host of hosts) await stopHost(host);
 }

@@ -24,7 +24,7 @@ module.exports = {
     const { code, map } = esbuild.transformSync(source, {
       loader: 'ts',
       format: 'cjs',
-      target: 'node20',
+      target: 'node26',
       tsconfigRaw: { compilerOptions: { useDefineForClassFields: false } },
       // jest's sandbox knows require only: import() becomes a promise of it, as in the bundles.
       supported: { 'dynamic-import': false },

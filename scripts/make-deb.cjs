@@ -21,7 +21,7 @@ function addControl() {
     Section: 'admin',
     Priority: 'optional',
     Maintainer: 'udrbd <root@localhost>',
-    Depends: 'nodejs (>= 20.19), libc6, libstdc++6, libzstd1, liblz4-1, liblzma5, util-linux, mount',
+    Depends: 'nodejs (>= 26), libc6, libstdc++6, libzstd1, liblz4-1, liblzma5, util-linux, mount',
     Recommends: 'drbd-utils, kmod',
     // LINBIT's has the same files, and does not pair with ours: nobody shall be switched without being asked.
     Conflicts: 'drbd-proxy',

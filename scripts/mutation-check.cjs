@@ -164,7 +164,7 @@ async function build(mutation, outfile, asPlayer = false) {
     bundle: true,
     platform: 'node',
     format: 'cjs',
-    target: 'node20',
+    target: 'node26',
     logLevel: 'error',
     define: { __UDRBD_VERSION__: '"mutated"' },
     plugins: plugin ? [plugin] : [],

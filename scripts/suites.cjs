@@ -78,7 +78,7 @@ module.exports = {
   generated: { what: "generated configurations, against Debian's drbdadm", ...tests('test/conformance/drbdadm-generated'), ci: 'rest', part: 'a sample' },
   kernel: { what: "the kernel's DRBD 8.4 as the peer", ...inBand('test/kernel-peer'), ci: 'apart', part: 'the main matrix' },
   'stock-kernels': { what: "ublk, LVM and dm-integrity under Debian's kernels", ...tests('test/stock-kernels'), ci: 'apart', part: 'only ublk' },
-  nodes: { what: 'Node 22, 24 and 26', ...node('scripts/other-nodes.cjs', TESTS), part: 'only 26' },
+  nodes: { what: 'a reload from Node 20, 22 and 24', ...inBand('test/older-nodes') },
   shutdown: { what: 'systemd units, shutdowns, the RPM', ...inBand('test/shutdown'), ci: 'rest' },
   clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand('test/clients'), part: 'getting started, up to its fail-over' },
   kubernetes: { what: 'the Helm chart on three nodes', ...inBand('test/kubernetes/cluster/chart'), part: 'one of five rollouts' },

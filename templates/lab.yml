@@ -1,6 +1,6 @@
 # For GitLab: include this file and extend .udrbd-lab (docs/testing-your-software.md).
 .udrbd-lab:
-  image: node:22
+  image: node:26
   variables:
     # What npm can install: a package made by 'npm pack', or a folder with a clone in which 'npm run setup' was run.
     # A package that was renamed to udrbd.tgz is found, too.

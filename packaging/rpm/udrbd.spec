@@ -10,7 +10,7 @@ Release: @RELEASE@
 Summary: @SUMMARY@
 License: @LICENSE@
 AutoReqProv: no
-Requires: nodejs >= 1:20.19
+Requires: nodejs >= 1:26
 Requires: libstdc++, libzstd, lz4-libs, xz-libs, util-linux
 Recommends: kmod
 # They have the same files, and rpm cannot set files aside.

@@ -29,7 +29,6 @@ import { LabFailures } from './lab-failures/lab-failures';
 import { yieldProcessor } from '../system/processes';
 import { EventLoopSpin, readPollWindow } from './process/event-loop-spin';
 import { LongTurns } from './process/long-turns';
-import { stateChanges } from './process/optimise-early';
 import { PathNamespaces } from './namespaces/path-namespaces';
 import { type NetworkSettings } from './nbd/network-settings';
 import { serveResyncLimit } from './module-files/resync-limit';
@@ -256,7 +255,6 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       }),
     },
   );
-  host.subscribe(stateChanges);
   host.subscribe(votes.onEvent);
   if (blockDevices) host.subscribe(({ resource }) => followState(host, blockDevices, resource));
   if (settings.debugDirectory) new DebugFiles(settings.debugDirectory, host, log);

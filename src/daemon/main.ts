@@ -29,7 +29,6 @@ import { enlargeThreadPool } from './disk/thread-share';
 import { DaemonLog } from './logs/daemon-log';
 import { readStopWait } from './exports/last-users';
 import { readNetworkSettings } from './nbd/network-settings';
-import { optimiseEarlyOnceDataFlows } from './process/optimise-early';
 import { becomeIoFlusher, protectMemory } from './process/memory-protection';
 import { becomeSupervisorIfMain } from './process/main-process';
 import { readResyncLimit } from './module-files/resync-limit';
@@ -129,7 +128,6 @@ async function serve(options: Options): Promise<void> {
   const nodeName = hostName(env, os.hostname);
   process.title = `drbdd ${directory}`;
   process.umask(0o077);
-  optimiseEarlyOnceDataFlows();
   const log = openLog(directory, options);
   const signals = new StopSignals();
   const blockDevices = await blockDevicesOf(choice, log);

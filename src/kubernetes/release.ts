@@ -1,4 +1,4 @@
-/** A release is this installation together with the Node that runs it, in one folder that needs nothing else but libc. */
+/** A release is this installation together with the Node that runs it, in one folder that needs nothing else but libc and libstdc++. */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -18,6 +18,13 @@ function filesBelow(folder: string): string[] {
 }
 const ownFiles = (): string[] =>
   [...filesBelow('bin'), ...filesBelow('dist'), 'package.json', UNIT_TEMPLATE].sort();
+
+/**
+ * The file of libatomic that this process has loaded. Node needs it, and many nodes and containers have none. The image's
+ * Node looks for it in its own folder, too (packaging/Containerfile).
+ */
+export const ownLibatomic = (): string | undefined =>
+  /\/.*\/libatomic\.so[\d.]*$/m.exec(fs.readFileSync('/proc/self/maps', 'utf8'))?.[0];
 
 /** Images of the same version number may differ, so the name depends on the contents. */
 export function releaseName(): string {
@@ -39,7 +46,12 @@ export function copyRelease(target: string, without: readonly string[] = []): st
     return file;
   };
   const names = ownFiles().filter((name) => !without.includes(name));
-  return [...names.map((name) => copy(path.join(OWN_ROOT, name), name)), copy(process.execPath, 'bin/node')];
+  const libatomic = ownLibatomic();
+  return [
+    ...names.map((name) => copy(path.join(OWN_ROOT, name), name)),
+    copy(process.execPath, 'bin/node'),
+    ...(libatomic === undefined ? [] : [copy(libatomic, 'bin/libatomic.so.1')]),
+  ];
 }
 
 /** The folder appears whole or not at all, also across a power cut: the node starts from it at boot. */

@@ -49,7 +49,7 @@ export async function makeReady(
     const host = lab.hosts.find((one) => one.name === first?.host);
     if (first === undefined || host === undefined) continue;
     if (first.peers.length === 0) {
-      alone.set(host, [...(alone.get(host) ?? []), name]);
+      alone.getOrInsert(host, []).push(name);
     } else if (members.length > 1) {
       // All disks are empty: nothing has to be copied.
       toBegin.set(host, [

@@ -17,7 +17,7 @@ const objectsIn = (json: Json | undefined): readonly JsonObject[] =>
   isList(json) ? json.filter(isObject) : [];
 
 export function membersByResource({ hosts }: LabStatus): ReadonlyMap<string, readonly Member[]> {
-  const all = new Map<string, readonly Member[]>();
+  const all = new Map<string, Member[]>();
   for (const { name: host, resources } of hosts)
     for (const resource of resources.filter(isObject)) {
       const name = String(resource.name);
@@ -28,7 +28,7 @@ export function membersByResource({ hosts }: LabStatus): ReadonlyMap<string, rea
           .map(({ volume }) => String(volume)),
         peers: objectsIn(resource.connections).map((connection) => String(connection.name)),
       };
-      all.set(name, [...(all.get(name) ?? []), member]);
+      all.getOrInsert(name, []).push(member);
     }
   return all;
 }

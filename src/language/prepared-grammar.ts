@@ -3,12 +3,13 @@
  * token may begin what takes longer than most commands.
  */
 import { VERSION } from 'chevrotain';
-import { allTokenTypes, type Token } from './tokens';
+import { hasInternals, type Lookahead, type ParserInternals, type Place } from './lookaheads';
+import { allTokenTypes } from './tokens';
 
 /** One decision of the parser. */
-export interface Decision {
-  /** Chevrotain's number of the place in the grammar. */
-  readonly key: number;
+export interface Decision extends Place {
+  /** Chevrotain's number of the rule. */
+  readonly rule: number;
   /** `optional`: the one way is taken or not; `gated`: a way may have a condition of its own. */
   readonly kind: 'optional' | 'choice' | 'gated';
   /** For each way the numbers of the tokens that may begin it. */
@@ -30,33 +31,6 @@ declare const __UDRBD_GRAMMAR__: string;
 /** From scripts/build.cjs; there is none where the sources run unbundled. */
 export const preparedGrammar: PreparedGrammar | 'none' =
   typeof __UDRBD_GRAMMAR__ === 'undefined' ? 'none' : (JSON.parse(__UDRBD_GRAMMAR__) as PreparedGrammar);
-
-interface Alternative {
-  readonly GATE?: () => boolean;
-}
-
-/** Says which way to take, or whether to take the only one. */
-export type Lookahead = (alternatives?: readonly Alternative[]) => number | boolean | undefined;
-
-/** The parts of a chevrotain parser that its self analysis sets, and that it offers to no subclass. */
-export interface ParserInternals {
-  selfAnalysisDone: boolean;
-  readonly definedRulesNames: readonly string[];
-  readonly lookAheadFuncsCache: Map<number, Lookahead>;
-  LA_FAST(distance: number): Token;
-}
-
-export function hasInternals(parser: object): parser is ParserInternals {
-  return (
-    'selfAnalysisDone' in parser &&
-    'definedRulesNames' in parser &&
-    Array.isArray(parser.definedRulesNames) &&
-    'lookAheadFuncsCache' in parser &&
-    parser.lookAheadFuncsCache instanceof Map &&
-    'LA_FAST' in parser &&
-    typeof parser.LA_FAST === 'function'
-  );
-}
 
 const isSame = <T>(one: readonly T[], other: readonly T[]): boolean =>
   one.length === other.length && one.every((item, at) => item === other[at]);
@@ -97,7 +71,7 @@ export function install(parser: object, prepared: PreparedGrammar): boolean {
     isSame(prepared.tokens, tokenNumbers());
   if (!fits) return false;
   for (const decision of prepared.decisions)
-    parser.lookAheadFuncsCache.set(decision.key, lookahead(parser, decision));
+    (parser[decision.cache][decision.occurrence] ??= [])[decision.rule] = lookahead(parser, decision);
   parser.selfAnalysisDone = true;
   return true;
 }

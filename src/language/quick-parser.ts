@@ -1,5 +1,6 @@
 import {
   type ConsumeMethodOpts,
+  type DSLMethodOpts,
   EmbeddedActionsParser,
   type IOrAlt,
   type OrMethodOpts,
@@ -7,15 +8,23 @@ import {
   type SubruleMethodOpts,
   type TokenType,
 } from 'chevrotain';
+import { answerAt, hasInternals, type Place } from './lookaheads';
 import { type Token } from './tokens';
 
-// The decisions that a rule has, and how chevrotain numbers them: by kind, and which one of its kind.
+// The decisions that a rule has, and where chevrotain keeps them.
 const OR = 0;
 const OR1 = 1;
 const OPTION = 2;
 const MANY = 3;
 const MANY1 = 4;
-const chevrotainKeys = [1 << 8, (1 << 8) + 1, 2 << 8, 3 << 8, (3 << 8) + 1];
+const PLACES = [
+  { cache: 'orCache', occurrence: 0 },
+  { cache: 'orCache', occurrence: 1 },
+  { cache: 'optionCache', occurrence: 0 },
+  { cache: 'manyCache', occurrence: 0 },
+  { cache: 'manyCache', occurrence: 1 },
+] as const satisfies readonly Place[];
+type DecisionNumber = typeof OR | typeof OR1 | typeof OPTION | typeof MANY | typeof MANY1;
 
 // What is known about a decision for one type of token; from 0 on it is the alternative to take.
 const UNKNOWN = -3;
@@ -41,6 +50,8 @@ export type Rule<ARGS extends unknown[], R> = ParserMethod<ARGS, R> & {
 };
 
 type Alternatives<T> = IOrAlt<T>[] | OrMethodOpts<T>;
+const withDefinition = <T>(ways: Alternatives<T>): OrMethodOpts<T> =>
+  Array.isArray(ways) ? { DEF: ways } : ways;
 
 /**
  * chevrotain's parser on shorter ways: a good part of every run is spent here, mostly before V8 has optimised anything.
@@ -52,9 +63,6 @@ export abstract class QuickParser extends EmbeddedActionsParser {
   declare private currIdx: number;
   declare private currRuleShortName: number;
   declare private readonly fullRuleNameToShort: Readonly<Record<string, number>>;
-  declare private readonly getLaFuncFromCache: (
-    key: number,
-  ) => (this: QuickParser, alternatives?: readonly IOrAlt<unknown>[]) => number | boolean | undefined;
   /** The rule that is being parsed. Whoever catches an error sets it back. */
   protected rule: RuleState = { shortName: 0, choices: [] };
 
@@ -83,19 +91,22 @@ export abstract class QuickParser extends EmbeddedActionsParser {
   }
 
   /** The choice for the next token at a decision of the current rule. */
-  private choice(decision: number, alternatives?: readonly IOrAlt<unknown>[]): number {
+  private choice(decision: DecisionNumber, alternatives?: readonly IOrAlt<unknown>[]): number {
     const known = this.rule.choices[decision] ?? this.newChoices(decision, alternatives);
     const type = this.tokVector[this.currIdx + 1]?.tokenTypeIdx ?? 0;
     const choice = known[type] ?? UNKNOWN;
     if (choice !== UNKNOWN) return choice;
-    const key = this.rule.shortName | (chevrotainKeys[decision] ?? 0);
-    const answer = this.getLaFuncFromCache(key).call(this, alternatives);
+    if (!hasInternals(this)) throw new Error("this chevrotain's parser has other parts");
+    const answer = answerAt(this, this.rule.shortName, PLACES[decision], alternatives);
     const found = typeof answer === 'number' ? answer : answer === true ? TAKEN : NONE;
     known[type] = found;
     return found;
   }
 
-  private newChoices(decision: number, alternatives: readonly IOrAlt<unknown>[] | undefined): number[] {
+  private newChoices(
+    decision: DecisionNumber,
+    alternatives: readonly IOrAlt<unknown>[] | undefined,
+  ): number[] {
     const asked = alternatives?.some(({ GATE }) => GATE !== undefined) ?? false;
     const choices = new Array<number>(MOST_TYPES).fill(asked ? ASK : UNKNOWN);
     this.rule.choices[decision] = choices;
@@ -172,7 +183,7 @@ export abstract class QuickParser extends EmbeddedActionsParser {
   }
 
   /** The alternative that the next token begins. */
-  private alternative<T>(decision: number, list: readonly IOrAlt<T>[]): IOrAlt<T> | undefined {
+  private alternative<T>(decision: DecisionNumber, list: readonly IOrAlt<T>[]): IOrAlt<T> | undefined {
     const choice = this.choice(decision, list);
     return choice < TAKEN ? undefined : list[choice];
   }
@@ -186,25 +197,27 @@ export abstract class QuickParser extends EmbeddedActionsParser {
     const way = this.alternative(OR, Array.isArray(ways) ? ways : ways.DEF);
     if (way !== undefined) return way.ALT();
     this.slowly();
-    return super.OR(ways);
+    return super.OR(withDefinition(ways));
   }
 
   protected override OR1<T>(ways: Alternatives<T>): T {
     const way = this.alternative(OR1, Array.isArray(ways) ? ways : ways.DEF);
     if (way !== undefined) return way.ALT();
     this.slowly();
-    return super.OR1(ways);
+    return super.OR1(withDefinition(ways));
   }
 
   protected override OPTION<T>(action: () => T): T | undefined {
     return this.choice(OPTION) === TAKEN ? action() : undefined;
   }
 
-  protected override MANY(action: () => unknown): void {
+  protected override MANY<T>(action: (() => T) | DSLMethodOpts<T>): void {
+    if (typeof action !== 'function') throw new Error('MANY takes no options here');
     while (this.choice(MANY) === TAKEN) action();
   }
 
-  protected override MANY1(action: () => unknown): void {
+  protected override MANY1<T>(action: (() => T) | DSLMethodOpts<T>): void {
+    if (typeof action !== 'function') throw new Error('MANY1 takes no options here');
     while (this.choice(MANY1) === TAKEN) action();
   }
 }

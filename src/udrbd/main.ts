@@ -86,18 +86,20 @@ function describe(): Command {
   return program;
 }
 
+/** Only a fault of udrbd itself is worth a stack. */
+function textOf(error: unknown): string | undefined {
+  if (!(error instanceof Error)) return String(error);
+  const isExpected = [ControlError, LabError, SetupError].some((kind) => error instanceof kind);
+  return isExpected || 'syscall' in error ? error.message : error.stack;
+}
+
 const shadowed = shadowWarning(programDirectory(), process.env.PATH);
 if (shadowed !== undefined) say(2, shadowed);
 
 describe()
   .parseAsync()
   .catch((error: unknown) => {
-    say(
-      2,
-      error instanceof ControlError || error instanceof LabError || error instanceof SetupError
-        ? `udrbd: ${error.message}`
-        : `udrbd: ${error instanceof Error ? error.stack : String(error)}`,
-    );
+    say(2, `udrbd: ${textOf(error)}`);
     process.exitCode = 1;
   })
   // Connections to daemons that are still open are no reason to stay.

@@ -1,5 +1,5 @@
 /**
- * Debian 13 with drbd-utils and Pacemaker from its own packages and ours (`npm run deb`), and hosts made of it
+ * Debian 13 with drbd-utils and Pacemaker from its own packages, this Node and ours (`npm run deb`), and hosts made of it
  * that boot systemd (hosts.sh). All of it lies in memory.
  */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
@@ -14,7 +14,7 @@ import { until } from '../until';
 const execute = promisify(execFile);
 const SOURCES = path.resolve(__dirname, '../..');
 const packages =
-  'apt nodejs drbd-utils kmod systemd e2fsprogs iproute2 procps curl corosync pacemaker pacemaker-cli-utils crmsh resource-agents';
+  'apt libatomic1 drbd-utils kmod systemd e2fsprogs iproute2 procps curl corosync pacemaker pacemaker-cli-utils crmsh resource-agents';
 
 /** Why this machine cannot have such hosts; undefined if it can. */
 export function whatIsMissingForHosts(): string | undefined {
@@ -54,6 +54,18 @@ export class DebianHosts {
     await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', 'trixie', this.root], {
       maxBuffer: 1 << 26,
     });
+    await this.installNode();
+  }
+  /** Debian's own is too old. Users take a package `nodejs` from elsewhere. */
+  private async installNode(): Promise<void> {
+    const tree = path.join(this.root, 'nodejs');
+    for (const name of ['DEBIAN', 'usr/bin']) fs.mkdirSync(path.join(tree, name), { recursive: true });
+    fs.copyFileSync(process.execPath, path.join(tree, 'usr/bin/node'));
+    fs.writeFileSync(
+      path.join(tree, 'DEBIAN/control'),
+      `Package: nodejs\nVersion: ${process.versions.node}\nArchitecture: all\nMaintainer: udrbd\nDescription: Node.js\n`,
+    );
+    await this.inRoot('dpkg-deb -Znone -b /nodejs && dpkg -i /nodejs.deb && rm -r /nodejs /nodejs.deb');
   }
   private async makePackage(): Promise<string> {
     const program = path.join(SOURCES, 'scripts/make-deb.cjs');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { formatText } from '../../src/language/format';
 import { migrateText } from '../../src/config/migrate/migrate';
 import { goldenConfigurations } from './golden-configurations';
@@ -171,10 +171,10 @@ test('what needs no change is formatted only, and migrating twice changes nothin
   }
 });
 
-test('no comment is lost', () => {
+test('no comment is lost', async () => {
   const words = (text: string): readonly string[] =>
     [...text.matchAll(/#k\d+/g)].map(([word]) => word).sort();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...goldenConfigurations()),
       fc.array(fc.nat(5000), { maxLength: 8 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import fs from 'node:fs';
 import path from 'node:path';
 import zlib from 'node:zlib';
@@ -102,8 +102,8 @@ const numRuns = Number(process.env.UDRBD_MUTATIONS ?? 600);
 jest.setTimeout(Math.max(30_000, numRuns * 20));
 
 describe('configurations broken at random', () => {
-  test('never throw, in any mode, and errors come with a text', () => {
-    fc.assert(
+  test('never throw, in any mode, and errors come with a text', async () => {
+    await fc.assert(
       fc.property(mutated, fc.boolean(), fc.boolean(), (text, inherit, reportAll) => {
         const reader = oneFile(text);
         const result = loadConfig({ configFile: 'f', nodeName: 'node0', inherit, reportAll, reader });
@@ -116,8 +116,8 @@ describe('configurations broken at random', () => {
     );
   });
 
-  test('reporting everything finds at least what the first error was', () => {
-    fc.assert(
+  test('reporting everything finds at least what the first error was', async () => {
+    await fc.assert(
       fc.property(mutated, (text) => {
         const options = { configFile: 'f', nodeName: 'node0', inherit: true, reader: oneFile(text) };
         const first = loadConfig(options).diagnostics;
@@ -128,8 +128,8 @@ describe('configurations broken at random', () => {
     );
   });
 
-  test('drbdsetup show text and comments survive, too', () => {
-    fc.assert(
+  test('drbdsetup show text and comments survive, too', async () => {
+    await fc.assert(
       fc.property(mutated, (text) => {
         loadShowOutput(text, 'drbdsetup show');
         parseText(text, { keepComments: true });

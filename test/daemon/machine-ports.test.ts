@@ -98,14 +98,12 @@ describe('helper programs', () => {
   }
   test('get command and resource, exactly the given environment, and report their exit code', async () => {
     const out = path.join(folder, 'out');
-    const program = script(`{ echo "$@"; env; } > ${out}; exit 7`);
-    expect(await run(program, { DRBD_MINOR: '3', PATH: '/usr/bin:/bin' })).toEqual([7, 7 * 256]);
+    const program = script(`{ echo "$@"; /usr/bin/env; } > ${out}; exit 7`);
+    expect(await run(program, { DRBD_MINOR: '3', PATH: folder })).toEqual([7, 7 * 256]);
     const lines = fs.readFileSync(out, 'utf8').trim().split('\n');
     expect(lines[0]).toBe('fence-peer r0');
     const own = lines.slice(1).filter((line) => !/^(PWD|SHLVL|_|OLDPWD)=/.test(line));
-    const node = path.dirname(process.execPath);
-    const searched = node === '/usr/bin' || node === '/bin' ? '' : `:${node}`;
-    expect(own.sort()).toEqual(['DRBD_MINOR=3', `PATH=/usr/bin:/bin${searched}`]);
+    expect(own.sort()).toEqual(['DRBD_MINOR=3', `PATH=${folder}:${path.dirname(process.execPath)}`]);
   });
   test('find the Node of this daemon, wherever that is', async () => {
     const out = path.join(folder, 'out');
@@ -113,14 +111,25 @@ describe('helper programs', () => {
     expect(await run(program, { PATH: folder })).toEqual([0, 0]);
     expect(fs.realpathSync(fs.readFileSync(out, 'utf8').trim())).toBe(process.execPath);
   });
+  test('do not get the older Node of the distribution, but its other programs', async () => {
+    const [out, first, second] = ['out', 'sbin', 'bin'].map((name) => path.join(folder, name)) as [
+      string,
+      string,
+      string,
+    ];
+    for (const each of [first, second]) fs.mkdirSync(each);
+    fs.writeFileSync(path.join(second, 'node'), '', { mode: 0o755 });
+    expect(await run(script(`echo "$PATH" > ${out}`), { PATH: `${first}:${second}` })).toEqual([0, 0]);
+    expect(fs.readFileSync(out, 'utf8')).toBe(`${first}:${path.dirname(process.execPath)}:${second}\n`);
+  });
   test('called by our own drbdadm find our tools before any others', async () => {
     const out = path.join(folder, 'out');
     const launcher = path.join(folder, 'drbdadm');
     fs.writeFileSync(launcher, `require('fs').writeFileSync('${out}', process.env.PATH)`);
     fs.writeFileSync(path.join(folder, 'drbd-resource-r0.conf'), 'handlers { fence-peer "x"; }');
     const own = { launcher, runDirectory: folder, environment: {} };
-    expect(await run(own, { PATH: '/sbin:/bin' })).toEqual([0, 0]);
-    expect(fs.readFileSync(out, 'latin1')).toBe(`${folder}:/sbin:/bin:${path.dirname(process.execPath)}`);
+    expect(await run(own, { PATH: '/a/sbin:/a/bin' })).toEqual([0, 0]);
+    expect(fs.readFileSync(out, 'latin1')).toBe(`${folder}:/a/sbin:/a/bin:${path.dirname(process.execPath)}`);
   });
   test('one that cannot be started raises no objection', async () => {
     expect(await run(path.join(folder, 'missing'))).toEqual([0, 0]);

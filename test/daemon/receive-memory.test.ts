@@ -1,5 +1,5 @@
 /** Memory of streams: nothing that somebody still looks at is written over, whatever comes in whatever pieces. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ReceiveMemory, SlabPool } from '../../src/daemon/network/receive-memory';
 import { ByteReader } from '../../src/daemon/nbd/byte-reader';
 import { PacketReader } from '../../src/wire/reader';
@@ -23,7 +23,7 @@ const lengths = fc.array(
   fc.oneof(fc.nat(5000), fc.nat(200_000), fc.constantFrom(1 << 20, 65_532, 65_536, 3 << 20)),
   { minLength: 1, maxLength: 12 },
 );
-const sizes = fc.infiniteStream(fc.oneof(fc.integer({ min: 1, max: 300_000 }), fc.constant(Infinity)));
+const sizes = fc.iterator(fc.oneof(fc.integer({ min: 1, max: 300_000 }), fc.constant(Infinity)));
 
 /** Puts `bytes` into the memory in pieces; `consume` is called after each. */
 function feed(
@@ -42,8 +42,8 @@ function feed(
   }
 }
 
-test('views of payloads that are held stay as they are, and slabs are used again', () => {
-  fc.assert(
+test('views of payloads that are held stay as they are, and slabs are used again', async () => {
+  await fc.assert(
     fc.property(lengths, sizes, fc.nat(6), (frames, pieces, mostHeld) => {
       const pool = new SlabPool();
       const memory = new ReceiveMemory(pool);
@@ -90,7 +90,7 @@ test('views of payloads that are held stay as they are, and slabs are used again
   );
 });
 
-test('a reader of packets gets every packet whole, and large ones without another copy', () => {
+test('a reader of packets gets every packet whole, and large ones without another copy', async () => {
   // P_DATA: a header of 16 bytes, 24 bytes that do not matter here, the data.
   const packet = (index: number, length: number): Buffer => {
     const bytes = Buffer.alloc(16 + 24 + length, index % 251);
@@ -104,7 +104,7 @@ test('a reader of packets gets every packet whole, and large ones without anothe
     minLength: 1,
     maxLength: 12,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sectors, sizes, fc.boolean(), (counts, pieces, retains) => {
       const pool = retains ? new SlabPool() : undefined;
       const memory = new ReceiveMemory(pool);
@@ -150,10 +150,10 @@ test('a reader of packets gets every packet whole, and large ones without anothe
   );
 });
 
-test('without a window nothing is written over', () => {
+test('without a window nothing is written over', async () => {
   const memory = new ReceiveMemory(undefined);
   const seen: Uint8Array[] = [];
-  const pieces = fc.sample(fc.integer({ min: 1, max: 50_000 }), 40)[Symbol.iterator]();
+  const pieces = (await fc.sample(fc.integer({ min: 1, max: 50_000 }), { numRuns: 40 }))[Symbol.iterator]();
   const all = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 7) & 0xff));
   feed(memory, all, { next: () => ({ done: false, value: pieces.next().value ?? 9999 }) }, (piece) => {
     seen.push(piece);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -97,7 +97,7 @@ test(
     const show = path.join(directory, 'show');
     try {
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           broken,
           broken,
           host,

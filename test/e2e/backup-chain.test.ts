@@ -207,10 +207,10 @@ withQemu(
     await restore.ends(null, /interrupted. r0\/0 is partly overwritten/);
     feeder.child.stdin?.end('\n');
     await feeder.ends(0);
-    await point(
-      'half',
-      /No point is given up[^]*A restore of r0\/0 on beta has not finished[^]*DAMAGED/,
-      '--keep 1',
+    await fails(
+      'beta',
+      'udrbd backup r0/0 chain --incremental --keep 1',
+      /No point is given up[^]*A restore of r0\/0 on beta has not finished[^]*was written, but is of no use/,
     );
     const advice = /is of no use: it was taken while a restore[^]*latest good \w+ is chain.000001/;
     await fails('alpha', 'udrbd restore --yes r0/0 chain', advice);

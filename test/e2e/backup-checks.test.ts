@@ -115,9 +115,18 @@ test.each([
   await restore.ends(1, /restore FAILED: r0\/0 does not give back what was written/);
   expect(lab.onDisk('alpha', 1)).toEqual([0]);
 
-  await succeeds('beta', 'udrbd backup r0/0 half', /Repeat the restore/);
+  await fails('beta', 'udrbd backup r0/0 half', /Repeat the restore[^]*half was written, but is of no use/);
   await fails('beta', 'udrbd backup --check half', /half is of no use/);
   await fails('alpha', 'udrbd restore --yes r0/0 half', /half is of no use.*--unchecked/);
+});
+
+test('a place that cannot be used is named in one line', async () => {
+  fs.writeFileSync(path.join(folder, 'plain'), '');
+  await fails('beta', 'udrbd backup r0/0 plain/x', /^udrbd: plain\/x cannot be written: .*\n?$/);
+  await fails('beta', 'udrbd backup r0/0 plain/x --incremental', /^udrbd: .*plain\/x.*\n?$/);
+  await fails('beta', 'udrbd backup --check plain/x', /^udrbd: .*plain\/x.*\n?$/);
+  await fails('alpha', 'udrbd scrub r0 --repair --save absent', /absent does not exist. Make that folder/);
+  await fails('alpha', 'udrbd scrub r0 --repair --save plain', /plain is not a folder/);
 });
 
 test('a command that leaves the last bytes in the pipe has made no backup', async () => {

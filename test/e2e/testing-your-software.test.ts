@@ -53,14 +53,19 @@ function steps(yaml: string, name: string): readonly string[] {
 }
 
 test('the steps of the action for GitHub', async () => {
-  const [install = '', run = '', ...others] = steps(read('action.yml'), 'run');
+  const [look = '', install = '', run = '', ...others] = steps(read('action.yml'), 'run');
   expect(others).toEqual([]);
   const added = path.join(user.folder, 'path');
   const github = {
     PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin`,
     GITHUB_ACTION_PATH: root,
     GITHUB_PATH: added,
+    GITHUB_OUTPUT: path.join(user.folder, 'output'),
   };
+  expect(await bash(look, github)).toMatchObject({ code: 0 });
+  expect(fs.existsSync(github.GITHUB_OUTPUT)).toBe(false);
+  expect(await bash(`node() { return 1; }\n${look}`, github)).toMatchObject({ code: 0 });
+  expect(fs.readFileSync(github.GITHUB_OUTPUT, 'utf8')).toBe('missing=true\n');
   expect(await bash(install, github)).toMatchObject({ code: 0 });
   const inputs = {
     LAB_COMMAND: 'udrbd lab status --check\nexit 4',

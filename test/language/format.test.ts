@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import fs from 'node:fs';
 import path from 'node:path';
 import zlib from 'node:zlib';
@@ -83,9 +83,9 @@ resource r0 { # opens
     expect(formatText('resource r0 { bogus; }')).toMatchObject({ kind: 'broken', error: { line: 1 } });
   });
 
-  test('keeps every token and comment, and formatting twice changes nothing', () => {
+  test('keeps every token and comment, and formatting twice changes nothing', async () => {
     const comment = fc.constantFrom('', '', '', '# c\n', '\n', '\n\n\n', ' # { ; "\n', '\n# own\n\n');
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.constantFrom(...wellFormed),
         fc.array(comment, { minLength: 30, maxLength: 60 }),

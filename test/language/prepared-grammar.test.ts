@@ -1,15 +1,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import zlib from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { analyseGrammar } from '../../src/language/analyse-grammar';
 import { ConfigGrammar } from '../../src/language/grammar';
-import {
-  hasInternals,
-  type Lookahead,
-  type ParserInternals,
-  type PreparedGrammar,
-} from '../../src/language/prepared-grammar';
+import { answerAt, hasInternals, type ParserInternals } from '../../src/language/lookaheads';
+import { type PreparedGrammar } from '../../src/language/prepared-grammar';
 import { scan } from '../../src/language/scanner';
 import { allTokenTypes, endToken } from '../../src/language/tokens';
 import { EOF } from 'chevrotain';
@@ -38,15 +34,16 @@ function tree(parser: ConfigGrammar, text: string): string {
   return JSON.stringify(parser.file(), short);
 }
 
-function lookaheads(parser: ConfigGrammar): ReadonlyMap<number, Lookahead> {
-  return internals(parser).lookAheadFuncsCache;
+/** The rules that have a decision, by its place. */
+function decidingRules(parser: ConfigGrammar): readonly unknown[] {
+  const { orCache, optionCache, manyCache } = internals(parser);
+  return [orCache, optionCache, manyCache].map((cache) => cache.map((rules) => Object.keys(rules)));
 }
 
 /** What every decision says to every token, with every way's condition met or not. */
 function answers(parser: ConfigGrammar): readonly unknown[] {
   const said: unknown[] = [];
-  for (const { key, kind, ways } of found.decisions) {
-    const look = lookaheads(parser).get(key);
+  for (const { rule, kind, ways, ...place } of found.decisions) {
     for (const type of [...allTokenTypes, EOF]) {
       parser.input = [{ ...endToken(0), tokenType: type, tokenTypeIdx: type.tokenTypeIdx ?? 0 }];
       const gates = kind === 'gated' ? [0, 1, 2, 3] : [3];
@@ -54,7 +51,7 @@ function answers(parser: ConfigGrammar): readonly unknown[] {
         const alternatives = ways.map((_, at) =>
           open === 3 && at === 1 ? {} : { GATE: () => ((open >> at) & 1) === 1 },
         );
-        said.push(look?.call(parser, alternatives));
+        said.push(answerAt(internals(parser), rule, place, alternatives));
       }
     }
   }
@@ -71,7 +68,7 @@ function goldenTexts(): readonly string[] {
 
 describe('the grammar prepared by the build', () => {
   test('decides as chevrotain does after its self analysis', () => {
-    expect([...lookaheads(prepared).keys()]).toEqual([...lookaheads(analysed).keys()]);
+    expect(decidingRules(prepared)).toEqual(decidingRules(analysed));
     expect(found.decisions.length).toBeGreaterThan(50);
     expect(found.decisions.filter(({ kind }) => kind === 'gated').length).toBeGreaterThan(0);
     expect(answers(prepared)).toEqual(answers(analysed));
@@ -99,13 +96,13 @@ describe('the grammar prepared by the build', () => {
     expect(Object.keys(prepared.getGAstProductions())).toEqual(Object.keys(analysed.getGAstProductions()));
   });
 
-  test('gives the same trees, also of broken texts', () => {
+  test('gives the same trees, also of broken texts', async () => {
     const texts = goldenTexts();
     expect(texts.length).toBeGreaterThan(200);
     for (const text of texts) expect(tree(prepared, text)).toBe(tree(analysed, text));
     const words = texts.flatMap((text) => text.split(/\s+/)).filter((word) => word !== '');
     const text = fc.array(fc.constantFrom(...words, '{', '}', ';'), { maxLength: 60 });
-    fc.assert(
+    await fc.assert(
       fc.property(text, (list) => {
         expect(tree(prepared, list.join(' '))).toBe(tree(analysed, list.join(' ')));
       }),

@@ -1,7 +1,7 @@
 /*
  * The fast inner loops of dump-md make the same text as the plain ones.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BitmapSlotPrinter } from '../../src/metadata/dump-bitmap';
 import { dumpKernel, type WasmMemory } from '../../src/metadata/dump-kernel';
 import { DumpWriter, OUTPUT_BYTES } from '../../src/metadata/dump-writer';
@@ -50,8 +50,8 @@ const part = fc.record({
   random: fc.boolean(),
 });
 
-fast('the same text for words and runs, for every number of peers and place in the bitmap', () => {
-  fc.assert(
+fast('the same text for words and runs, for every number of peers and place in the bitmap', async () => {
+  await fc.assert(
     fc.property(
       fc.array(part, { minLength: 1, maxLength: 20 }),
       fc.integer({ min: 1, max: 31 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   AL_BLOCK,
   AL_BLOCK_BYTES,
@@ -31,8 +31,8 @@ import { decodeSuperblock09, encodeSuperblock09, SUPERBLOCK_09 } from '../../src
 const block = fc.uint8Array({ minLength: 4096, maxLength: 4096 });
 const formats: readonly Format[] = ['v06', 'v07', 'v08', 'v09'];
 
-test('any 4096 bytes decode, and what was decoded survives encoding', () => {
-  fc.assert(
+test('any 4096 bytes decode, and what was decoded survives encoding', async () => {
+  await fc.assert(
     fc.property(block, (bytes) => {
       const once = decodeSuperblock09(bytes);
       // Sizes beyond 2^53 are rounded, peer flag 31 lives in memory only.
@@ -44,8 +44,8 @@ test('any 4096 bytes decode, and what was decoded survives encoding', () => {
   );
 });
 
-test('a superblock decoded and encoded by hand is what the table says', () => {
-  fc.assert(
+test('a superblock decoded and encoded by hand is what the table says', async () => {
+  await fc.assert(
     fc.property(block, fc.array(fc.nat(1023), { maxLength: 40 }), (bytes, empty) => {
       // Most fields are zero on real disks.
       for (const word of empty) bytes.fill(0, word * 4, word * 4 + 64);
@@ -58,8 +58,8 @@ test('a superblock decoded and encoded by hand is what the table says', () => {
   );
 });
 
-test('any bytes decode in every format and are judged without a throw', () => {
-  fc.assert(
+test('any bytes decode in every format and are judged without a throw', async () => {
+  await fc.assert(
     fc.property(
       block,
       fc.constantFrom(...formats),
@@ -77,8 +77,8 @@ test('any bytes decode in every format and are judged without a throw', () => {
 
 const extent = fc.oneof(fc.integer({ min: 0, max: 5000 }), fc.constant(AL_FREE));
 
-test('the fast encoder of a transaction agrees with the table', () => {
-  fc.assert(
+test('the fast encoder of a transaction agrees with the table', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 0xffffffff }),
       fc.array(fc.record({ slot: fc.integer({ min: 0, max: 65533 }), extent }), {
@@ -126,14 +126,14 @@ test('the fast encoder of a transaction agrees with the table', () => {
   );
 });
 
-test('replay gives exactly the extents that were active, from any starting number and with any striping', () => {
+test('replay gives exactly the extents that were active, from any starting number and with any striping', async () => {
   const geometry = fc.constantFrom(
     { alStripes: 1, alStripeSize4k: 8 },
     { alStripes: 3, alStripeSize4k: 4 },
     { alStripes: 5, alStripeSize4k: 2 },
   );
   const step = fc.array(fc.record({ slot: fc.nat({ max: 9999 }), extent }), { minLength: 1, maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(
       geometry,
       fc.integer({ min: 1, max: 3000 }),
@@ -168,9 +168,9 @@ test('replay gives exactly the extents that were active, from any starting numbe
   );
 });
 
-test('no activity log makes the replay throw', () => {
+test('no activity log makes the replay throw', async () => {
   const ring = { alStripes: 2, alStripeSize4k: 4 };
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.uint8Array({ minLength: 32768, maxLength: 32768 }),
       fc.nat({ max: 70000 }),
@@ -206,8 +206,8 @@ test('the checksum of many pages is that of its pieces, wherever they begin in m
     expect(rawCrc32c(bytes, 0x9e3779b9)).toBe(slowCrc(bytes, 0x9e3779b9));
   }
 });
-test('the sliced checksum is the checksum, in one piece or two', () => {
-  fc.assert(
+test('the sliced checksum is the checksum, in one piece or two', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat({ max: 300 }), (bytes, cut) => {
       expect(rawCrc32c(bytes)).toBe(slowCrc(bytes, 0));
       expect(crc32c(bytes)).toBe(~slowCrc(bytes, -1) >>> 0);
@@ -231,9 +231,9 @@ test('byte and word positions of a bit agree, and no two bits share one', () => 
   }
 });
 
-test('marking extents sets their bits in every slot, and no others', () => {
+test('marking extents sets their bits in every slot, and no others', async () => {
   const sizes = [4096, 65536, 131072, 262144, 1048576];
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...sizes),
       fc.integer({ min: 1, max: 5 }),
@@ -259,8 +259,8 @@ test('marking extents sets their bits in every slot, and no others', () => {
   );
 });
 
-test('areas never overlap and lie inside the device', () => {
-  fc.assert(
+test('areas never overlap and lie inside the device', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 2 ** 11, max: 2 ** 31 }),
       fc.integer({ min: 1, max: 31 }),
@@ -315,8 +315,8 @@ const slotWords = fc
   .map((runs) => runs.flatMap(([value, length]) => new Array<number>(length).fill(value)))
   .map((words) => Uint32Array.from(words.length % 2 === 0 ? words : [...words, 1]));
 
-test('what was printed is parsed back, whole or in small pieces', () => {
-  fc.assert(
+test('what was printed is parsed back, whole or in small pieces', async () => {
+  await fc.assert(
     fc.property(
       block,
       fc.array(slotWords, { minLength: 1, maxLength: 4 }),

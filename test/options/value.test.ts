@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { optionById, type OptionSpec } from '../../src/options/catalogue';
 import {
   checkConfigValue,
@@ -24,8 +24,8 @@ describe('numbers of a configuration', () => {
     expect(parseConfigNumber('1025', '1')).toBe(1025n);
   });
 
-  it('have the unit of every suffix, for every value', () => {
-    fc.assert(
+  it('have the unit of every suffix, for every value', async () => {
+    await fc.assert(
       fc.property(fc.nat(), fc.constantFrom('K', 'k', 'M', 'm', 'G', 'g', 's'), (value, suffix) => {
         const bytes = parseConfigNumber(`${value}${suffix}`, '1');
         const sectors = parseConfigNumber(`${value}${suffix}`, 's');

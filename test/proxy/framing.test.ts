@@ -1,5 +1,5 @@
 /** Frames and queues give the same bytes however the input is cut. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteQueue } from '../../src/proxy/buffer/byte-queue';
 import { PAGE } from '../../src/proxy/buffer/pages';
 import { chooseCompression } from '../../src/proxy/codecs/choose';
@@ -30,9 +30,9 @@ test('frames are read alike wherever the stream is cut', () => {
       );
 });
 
-test('any other bytes are frames or a ProtocolError', () => {
+test('any other bytes are frames or a ProtocolError', async () => {
   const bytes = fc.array(fc.oneof(fc.constant(0), fc.nat(16), fc.nat(255)));
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (values) => {
       try {
         read([MAGIC, Buffer.from(values)]);
@@ -43,7 +43,7 @@ test('any other bytes are frames or a ProtocolError', () => {
   );
 });
 
-test('a queue gives back what was pushed, and lent bytes stay as they are', () => {
+test('a queue gives back what was pushed, and lent bytes stay as they are', async () => {
   const source = prose(12 * PAGE);
   const size = fc.oneof(fc.constantFrom(1, PAGE - 1, PAGE), fc.integer({ min: 1, max: PAGE }));
   const steps = fc.array(fc.tuple(size, size), { maxLength: 12 });
@@ -59,7 +59,7 @@ test('a queue gives back what was pushed, and lent bytes stay as they are', () =
     expect(taken.equals(source.subarray(0, pushed - queue.length))).toBe(true);
     queue.clear();
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('slow codecs are spared random data, and zlib stands in for a codec that one proxy lacks', () => {

@@ -16,7 +16,7 @@ export function runBundled(entry: string, args: readonly string[]): string {
       entryPoints: [entry],
       bundle: true,
       platform: 'node',
-      target: 'node20',
+      target: 'node26',
       outfile,
       logLevel: 'error',
     });

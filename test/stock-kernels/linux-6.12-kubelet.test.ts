@@ -8,7 +8,8 @@ import { areInstalled } from '../programs';
 import { KubeletNode, nodeImage } from './kubelet/kubelet-node';
 import { PATIENCE } from './lvm-pair';
 
-const canRun = process.getuid?.() === 0 && areInstalled('mmdebstrap', 'micromamba', 'mkfs.ext4', 'xz');
+const canRun =
+  process.getuid?.() === 0 && areInstalled('mmdebstrap', 'micromamba', 'mkfs.ext4', 'xz', 'patchelf');
 const image = canRun ? imageIfPossible(nodeImage) : undefined;
 jest.setTimeout(3 * PATIENCE);
 

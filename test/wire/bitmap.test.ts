@@ -108,8 +108,8 @@ const bitmap = fc
     return map;
   });
 
-test('any bitmap arrives as it was sent, merged with what was there', () => {
-  fc.assert(
+test('any bitmap arrives as it was sent, merged with what was there', async () => {
+  await fc.assert(
     fc.property(bitmap, fc.constantFrom(86, 95, 101, 124), fc.boolean(), (sent, protocol, useRle) => {
       const got = new ByteBitmap(sent.bits);
       const receiver = new BitmapReceiver(got, protocol);
@@ -126,8 +126,8 @@ test('any bitmap arrives as it was sent, merged with what was there', () => {
   );
 });
 
-test('scanning agrees with looking at every bit', () => {
-  fc.assert(
+test('scanning agrees with looking at every bit', async () => {
+  await fc.assert(
     fc.property(bitmap, fc.nat(200000), (map, start) => {
       const bit = (at: number): number => ((map.bytes[at >> 3] ?? 0) >> (at & 7)) & 1;
       const from = Math.min(start, map.bits);
@@ -141,8 +141,8 @@ test('scanning agrees with looking at every bit', () => {
   );
 });
 
-test('garbage code ends in an answer, and never sets a bit outside', () => {
-  fc.assert(
+test('garbage code ends in an answer, and never sets a bit outside', async () => {
+  await fc.assert(
     fc.property(
       fc.nat(255),
       fc.uint8Array({ minLength: 1, maxLength: 4079 }),

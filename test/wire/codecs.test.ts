@@ -115,10 +115,10 @@ test('the table is consistent: no overlaps, no gaps outside structures, every nu
 });
 
 describe.each(CONTEXTS)('protocol $protocol, features $features', (context) => {
-  test.each(PACKET_NAMES)('%s comes back as it was sent', (name) => {
+  test.each(PACKET_NAMES)('%s comes back as it was sent', async (name) => {
     const spec = packetSpec(name);
     const initial = name === 'P_INITIAL_DATA' || name === 'P_INITIAL_META';
-    fc.assert(
+    await fc.assert(
       fc.property(arbitraryPacket(name, context), (packet) => {
         const bytes = packetBytes(packet, context);
         const stream = spec.stream === 'both' ? 'data' : spec.stream;
@@ -133,9 +133,9 @@ describe.each(CONTEXTS)('protocol $protocol, features $features', (context) => {
   });
 });
 
-test('encoding writes only where it should, whatever was there before', () => {
+test('encoding writes only where it should, whatever was there before', async () => {
   const context = { protocol: 124, features: 0x3ff };
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom(...PACKET_NAMES).chain((name) => arbitraryPacket(name, context)),
       fc.nat(9),
@@ -154,9 +154,9 @@ test('encoding writes only where it should, whatever was there before', () => {
   );
 });
 
-test('any payload of any command is a packet or a fault with a log line', () => {
+test('any payload of any command is a packet or a fault with a log line', async () => {
   let decoded = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(fc.constantFrom(...PACKET_NAMES.map((name) => packetSpec(name).number)), fc.nat(0xffff)),
       fc.constantFrom(...CONTEXTS),

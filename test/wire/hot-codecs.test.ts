@@ -36,8 +36,12 @@ type Values = typeof values extends fc.Arbitrary<infer V> ? V : never;
 type Hot = (view: DataView, offset: number, v: Values) => number;
 
 /** Runs a hot encoder over dirty memory and compares with the generic encoder. */
-function agrees(encode: Hot, packet: (v: Values) => Packet, tail: (v: Values) => number = () => 0): void {
-  fc.assert(
+async function agrees(
+  encode: Hot,
+  packet: (v: Values) => Packet,
+  tail: (v: Values) => number = () => 0,
+): Promise<void> {
+  await fc.assert(
     fc.property(values, (v) => {
       const memory = new Uint8Array(v.offset + hot.HOT_PACKET_ROOM + 8).fill(0x5a);
       const end = encode(new DataView(memory.buffer), v.offset, v);
@@ -72,8 +76,8 @@ const ACKS: readonly BlockAckName[] = [
 ];
 
 describe('encoders', () => {
-  test.each(ACKS)('%s', (type) => {
-    agrees(
+  test.each(ACKS)('%s', async (type) => {
+    await agrees(
       (view, at, v) =>
         hot.encodeBlockAck(
           view,
@@ -99,8 +103,8 @@ describe('encoders', () => {
     );
   });
 
-  test.each(['P_DATA', 'P_DATA_REPLY', 'P_RS_DATA_REPLY'] as const)('%s', (type) => {
-    agrees(
+  test.each(['P_DATA', 'P_DATA_REPLY', 'P_RS_DATA_REPLY'] as const)('%s', async (type) => {
+    await agrees(
       (view, at, v) =>
         hot.encodeDataHead(
           view,
@@ -151,8 +155,8 @@ describe('encoders', () => {
     }
   });
 
-  test.each(['P_TRIM', 'P_ZEROES'] as const)('%s', (type) => {
-    agrees(
+  test.each(['P_TRIM', 'P_ZEROES'] as const)('%s', async (type) => {
+    await agrees(
       (view, at, v) =>
         hot.encodeTrim(
           view,
@@ -182,8 +186,8 @@ describe('encoders', () => {
 
   test.each(['P_DATA_REQUEST', 'P_RS_DATA_REQUEST', 'P_RS_THIN_REQ', 'P_OV_REQUEST'] as const)(
     '%s',
-    (type) => {
-      agrees(
+    async (type) => {
+      await agrees(
         (view, at, v) =>
           hot.encodeBlockRequest(view, at, v.protocol, type, v.volume, v.sector, v.idHigh, v.idLow, v.size),
         ({ volume, sector, idHigh, idLow, size }) => ({ type, volume, sector, idHigh, idLow, size }),
@@ -191,8 +195,8 @@ describe('encoders', () => {
     },
   );
 
-  test.each(['P_RS_DAGTAG_REQ', 'P_RS_THIN_DAGTAG_REQ', 'P_OV_DAGTAG_REQ'] as const)('%s', (type) => {
-    agrees(
+  test.each(['P_RS_DAGTAG_REQ', 'P_RS_THIN_DAGTAG_REQ', 'P_OV_DAGTAG_REQ'] as const)('%s', async (type) => {
+    await agrees(
       (view, at, v) =>
         hot.encodeDagtagRequest(
           view,
@@ -220,8 +224,8 @@ describe('encoders', () => {
     );
   });
 
-  test('P_OV_RESULT_ID', () => {
-    agrees(
+  test('P_OV_RESULT_ID', async () => {
+    await agrees(
       (view, at, v) =>
         hot.encodeVerifyResult(
           view,
@@ -248,32 +252,32 @@ describe('encoders', () => {
     );
   });
 
-  test('P_BARRIER, P_BARRIER_ACK, P_PEER_ACK, P_DAGTAG', () => {
-    agrees(
+  test('P_BARRIER, P_BARRIER_ACK, P_PEER_ACK, P_DAGTAG', async () => {
+    await agrees(
       (view, at, v) => hot.encodeBarrier(view, at, v.protocol, v.volume, v.flags),
       (v) => ({ type: 'P_BARRIER', volume: v.volume, barrier: v.flags }),
     );
-    agrees(
+    await agrees(
       (view, at, v) => hot.encodeBarrierAck(view, at, v.protocol, v.volume, v.flags, v.size),
       (v) => ({ type: 'P_BARRIER_ACK', volume: v.volume, barrier: v.flags, setSize: v.size }),
     );
-    agrees(
+    await agrees(
       (view, at, v) => hot.encodePeerAck(view, at, v.protocol, v.volume, v.flags, v.dagtag),
       (v) => ({ type: 'P_PEER_ACK', volume: v.volume, mask: BigInt(v.flags), dagtag: v.dagtag }),
     );
-    agrees(
+    await agrees(
       (view, at, v) => hot.encodeDagtag(view, at, v.protocol, v.volume, v.dagtag),
       (v) => ({ type: 'P_DAGTAG', volume: v.volume, dagtag: v.dagtag }),
     );
   });
 
-  test('P_OUT_OF_SYNC and the packets without payload', () => {
-    agrees(
+  test('P_OUT_OF_SYNC and the packets without payload', async () => {
+    await agrees(
       (view, at, v) => hot.encodeOutOfSync(view, at, v.protocol, v.volume, v.sector, v.size),
       (v) => ({ type: 'P_OUT_OF_SYNC', volume: v.volume, sector: v.sector, size: v.size }),
     );
     for (const type of ['P_PING', 'P_PING_ACK', 'P_UNPLUG_REMOTE', 'P_DISCONNECT'] as const)
-      agrees(
+      await agrees(
         (view, at, v) => hot.encodeEmpty(view, at, v.protocol, v.volume, type),
         (v) => ({ type, volume: v.volume }),
       );
@@ -290,13 +294,13 @@ describe('encoders', () => {
   });
 });
 
-test('the readers of the data path give what the generic decoder gives', () => {
+test('the readers of the data path give what the generic decoder gives', async () => {
   const dataHead = new DataHead();
   const block = new BlockHead();
   const request = new DagtagRequestHead();
   const context = { protocol: 124, features: 0x3ff };
   const payload = (packet: Packet): DataView => new DataView(packetBytes(packet, context).buffer, 16);
-  fc.assert(
+  await fc.assert(
     fc.property(values, ({ volume, sector, idHigh, idLow, sequence, flags, size, small, dagtag }) => {
       const common = { volume, sector, idHigh, idLow };
       const id = { sector, idHigh, idLow };

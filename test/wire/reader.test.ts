@@ -224,9 +224,9 @@ const piece = fc.oneof(
   ),
 );
 
-test('garbage on either stream ends in packets, a wait for more, or one fault; cuts do not matter', () => {
+test('garbage on either stream ends in packets, a wait for more, or one fault; cuts do not matter', async () => {
   let faults = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom<('data' | 'control')[]>('data', 'control'),
       fc.array(piece, { maxLength: 12 }),

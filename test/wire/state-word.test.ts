@@ -33,8 +33,8 @@ test('the masks are those of the specification', () => {
   ]);
 });
 
-test('all fields survive packing; the words of two-phase commits read right', () => {
-  fc.assert(fc.property(word, (any) => expect(packState(unpackState(any))).toBe(any)));
+test('all fields survive packing; the words of two-phase commits read right', async () => {
+  await fc.assert(fc.property(word, (any) => expect(packState(unpackState(any))).toBe(any)));
   expect(packState({ conn: CONN.Mask, role: 3 })).toBe(0x1f3);
   expect(packState({ conn: CONN.Connected, role: ROLE.Secondary })).toBe(0x92);
   expect(packState({ role: 3, disk: DISK.Mask })).toBe(0x1e03);
@@ -56,8 +56,8 @@ test('every disk state but Detaching has a number below protocol 110; Detaching 
     );
 });
 
-test('no received word makes a disk state spill over', () => {
-  fc.assert(
+test('no received word makes a disk state spill over', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(101, 124), (any, protocol) => {
       const disks = STATE_MASK.disk | STATE_MASK.peerDisk;
       expect(stateFromWire(any, protocol) & ~disks).toBe(any & ~disks);

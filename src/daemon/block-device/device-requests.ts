@@ -11,7 +11,6 @@ import {
   type OpenerIdentity,
 } from '../../engine/application-io';
 import { Errno, type ErrnoCode } from '../../engine/ports';
-import { dataFlows } from '../process/optimise-early';
 import { type InputQueue } from '../network/input-queue';
 import { type Transfer, type TransferServer } from './front-end';
 import { type Holder } from './holders';
@@ -96,7 +95,6 @@ export class DeviceRequests implements TransferServer {
     return this.discardGranularity > 0 && this.owner.canDiscard(kind);
   }
   transferNow(request: Transfer): void {
-    dataFlows();
     this.taken++;
     if (request.kind !== 'read') this.changes++;
     this.take(request);

@@ -51,16 +51,27 @@ export function asOwnHelper(program: string, own: OwnHelper | undefined): OwnHel
   return isOurs ? { ...own, launcher: program } : undefined;
 }
 
+function hasOtherNode(folder: string): boolean {
+  try {
+    return fs.realpathSync(path.join(folder, 'node')) !== process.execPath;
+  } catch {
+    return false;
+  }
+}
+
 /**
  * The kernel's helpers find programs in four folders. What handlers call there (drbdadm, drbdsetup) may be the real one and
  * knows nothing of this daemon, so ours come first. They want Node: where that lies elsewhere (/usr/local, a folder of the
- * user) its own folder comes last.
+ * user) its own folder comes last, but before one with another Node, which may be too old.
  */
 function searchPath(searched: string | undefined, own: OwnHelper | undefined): string {
   const folders = searched === undefined ? [] : searched.split(':');
   if (own !== undefined) folders.unshift(path.dirname(own.launcher));
   const node = path.dirname(process.execPath);
-  return (folders.includes(node) ? folders : [...folders, node]).join(':');
+  const other = folders.findIndex(hasOtherNode);
+  if (!(other < 0 ? folders : folders.slice(0, other)).includes(node))
+    folders.splice(other < 0 ? folders.length : other, 0, node);
+  return folders.join(':');
 }
 
 /** The exit code, and the status as of wait(2). */

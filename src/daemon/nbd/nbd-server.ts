@@ -10,7 +10,6 @@ import { duplicate } from '../../system/descriptors';
 import { readIpAddress } from '../../system/socket-address';
 import { type Accepted } from '../../system/sockets';
 import { roomAfter } from '../process/descriptor-limit';
-import { dataFlows } from '../process/optimise-early';
 import { type InputQueue } from '../network/input-queue';
 import { slabPool } from '../network/receive-memory';
 import { TcpStream } from '../network/tcp-stream';
@@ -154,7 +153,6 @@ export class NbdServer {
     start: (connection: NbdConnection) => void,
     identity?: OpenerIdentity,
   ): void {
-    dataFlows();
     this.queue.input(() => {
       const stream = open();
       const onGone = (gone: NbdConnection): void => {

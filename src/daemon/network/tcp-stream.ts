@@ -4,7 +4,6 @@ import { giveBack as giveBackCopy, pooledCopy } from '../../engine/disk/buffer-p
 import { type ByteStream, type Endpoint, type SocketOptions, type StreamReceiver } from '../../engine/ports';
 import { type InputQueue, type RoundEnd } from './input-queue';
 import { errnoOf } from '../os-error';
-import { dataFlows } from '../process/optimise-early';
 import { type Outlet, SocketOutlet } from './outlet';
 import { type LocalProxy, ProxyPages } from './proxy-pages';
 import { isGreaterAddress } from './raw-address';
@@ -25,8 +24,6 @@ const BULK = 128 * 1024;
 const EAGER = 32 * 1024;
 /** `onDrained` comes when the queue has shrunk to this many bytes. */
 const LOW_MARK = 64 * 1024;
-/** Packets of a handshake are smaller. */
-const BLOCK = 4096;
 const SPARE_PIECES = 32;
 /** Pieces in one system call (IOV_MAX is 1024). */
 const MOST_PIECES = 512;
@@ -133,7 +130,6 @@ export class TcpStream implements ByteStream, RoundEnd {
     // An input that was queued earlier may have closed the stream, and its memory with it.
     if (this.closed) return;
     const bytes = memory.filled(this.arrived);
-    if (bytes.length >= BLOCK) dataFlows();
     receiver?.onBytes(bytes);
     // One that came meanwhile knows nothing of what the other has kept.
     memory.makeRoom(receiver === this.receiver ? receiver?.window : undefined);

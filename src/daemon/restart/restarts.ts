@@ -76,10 +76,11 @@ export class Restarts {
     }
     for (const fd of [own, ofKeeper].flatMap((remains) => [...(remains?.descriptors.values() ?? [])]))
       fs.closeSync(fd);
+    // Before any handler: the former release's supervisor would run it with its own Node, which may be too old.
+    if (inheritance.supervisor !== undefined) supervisor.replaceSupervisor();
     exports.inherit(inheritance.exports);
     await exports.removeStale();
     void this.afterReload({ disks: [], ...inheritance, bitmaps: new Map() }).then((problems) => {
-      if (inheritance.supervisor !== undefined) supervisor.replaceSupervisor();
       control.answerReload(
         problems.length === 0 ? { code: ErrorCode.NoError, infoTexts: [] } : refused(...problems),
       );

@@ -153,7 +153,7 @@ export async function runProgram(
     stripFinalNewline: false,
     encoding: 'latin1',
   });
-  const patience = new Patience(running, settings.seconds);
+  const patience = new Patience(running.nodeChildProcess, settings.seconds);
   const result = await running;
   patience.end();
   const errors = typeof result.stderr === 'string' ? result.stderr : '';

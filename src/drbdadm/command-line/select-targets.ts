@@ -250,7 +250,7 @@ export function surveyArguments(
     const wanted = parts.peer === undefined ? undefined : connectionsTo(resource, parts.peer);
     if (wanted === 'self' || wanted?.length === 0) continue;
     const chosen = wanted ?? resource.connections;
-    if (wanted !== undefined) named.set(resource, [...(named.get(resource) ?? []), wanted]);
+    if (wanted !== undefined) named.getOrInsert(resource, []).push(wanted);
     if (parts.volume !== undefined && parts.peer === undefined) continue;
     for (const connection of chosen.filter((candidate) => !candidate.ignore)) {
       if (enabled.has(connection)) return { ignored: new Set(), usageBug: argument };

@@ -4,12 +4,10 @@ import { type Column, layOut, type Line, LINE_HEIGHT, PADDING, type PlacedNode }
 
 /** What XML cannot hold, or takes for its own. Characters above 0x7f are bytes of UTF-8, as in the configuration. */
 function xmlText(text: string): string {
-  return (
-    text
-      // eslint-disable-next-line no-control-regex -- these must not get into XML
-      .replace(/[\x00-\x1f\x7f]|\xef\xbf[\xbe\xbf]/g, '?')
-      .replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`)
-  );
+  return text
+    // eslint-disable-next-line no-control-regex -- these must not get into XML
+    .replace(/[\x00-\x1f\x7f]|\xef\xbf[\xbe\xbf]/g, '?')
+    .replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
 }
 const textAt = (x: number, y: number, text: string, more = ''): string =>
   `<text x="${x}" y="${y}"${more}>${xmlText(text)}</text>`;

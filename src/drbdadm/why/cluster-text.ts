@@ -33,7 +33,7 @@ function findingsText(hosts: readonly HostState[], columns: number): string {
   const groups = new Map<string, typeof all>();
   for (const one of all) {
     const key = one.shared ?? `${one.title}\n${one.meaning}`;
-    groups.set(key, [...(groups.get(key) ?? []), one]);
+    groups.getOrInsert(key, []).push(one);
   }
   const texts = [...groups.values()].map(([first, ...others]) => {
     if (first === undefined) return '';

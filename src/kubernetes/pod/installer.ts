@@ -7,7 +7,7 @@ import { ControlClient } from '../../control/channel/client';
 import { isServed } from '../../control/channel/host-lock';
 import { errorMessage } from '../../control/program/system-error';
 import { RUN_DIRECTORY, say, SYSTEM_PATH } from '../node-facts';
-import { placeRelease, releaseName, releasesIn } from '../release';
+import { ownLibatomic, placeRelease, releaseName, releasesIn } from '../release';
 import { NODE_ROOT, whyUnsupported } from './platform';
 import { type NodeStatus } from './status-server';
 
@@ -74,7 +74,8 @@ export class Installer {
     const enter = ['--target', '1', '--mount', '--uts', '--ipc', '--net', '--cgroup'];
     // The image's Node: pages of the release's would be charged to this pod, and the daemon locks them in memory.
     const command = [`/proc/${process.pid}/exe`, `${this.release}/bin/udrbd-node`];
-    const env = { PATH: SYSTEM_PATH };
+    const libatomic = ownLibatomic();
+    const env = { PATH: SYSTEM_PATH, LD_PRELOAD: libatomic && `/proc/${process.pid}/root${libatomic}` };
     const { exitCode, stdout, stderr } = await runToEnd(['nsenter', ...enter, ...command, ...words], { env });
     process.stdout.write(stdout);
     const hint = [126, 127].includes(exitCode) ? '\nThe node needs glibc 2.28 or newer and libstdc++.' : '';

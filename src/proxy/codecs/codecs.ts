@@ -21,7 +21,7 @@ export const LIBRARIES = { zlib: 'Node', lz4: 'liblz4.so.1', zstd: 'libzstd.so.1
 
 type Call = (...parameters: readonly unknown[]) => Promise<number>;
 
-/** Node 22 and later export a zstd of their own. Unless bound deeply, the system's library would call into that one, and crash. */
+/** Node exports a zstd of its own. Unless bound deeply, the system's library would call into that one, and crash. */
 const libraryOf = (codec: CodecName) => ffi().load(LIBRARIES[codec], { deep: true });
 
 function threaded(codec: CodecName, prototype: string): Call {

@@ -32,7 +32,7 @@ function serve(socket: net.Socket, commands: Commands): void {
   });
   socket.on(
     'data',
-    (bytes) => lines.push(bytes) || refuse(`a command has more than ${LONGEST_COMMAND} bytes`),
+    (bytes: Buffer) => lines.push(bytes) || refuse(`a command has more than ${LONGEST_COMMAND} bytes`),
   );
   socket.on('drain', () => socket.resume());
   socket.on('error', () => undefined);

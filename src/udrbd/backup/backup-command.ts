@@ -6,7 +6,7 @@ import { errorCode, errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { ToChain } from './chain/to-chain';
-import { knownDamageOf, stateLine } from './describe-moment';
+import { isHalfRestored, knownDamageOf, stateLine } from './describe-moment';
 import { type Destination } from './destination';
 import { fileSystemsToFreeze, whileFrozen } from './freeze';
 import { Moment } from './moment';
@@ -15,6 +15,7 @@ import { type Subject, subjectOf } from './subject';
 import { ToFile } from './to-file';
 import { type ProgramOptions, ToProgram } from './to-program';
 import { ToOutput, ToPipe } from './to-stream';
+import { takenDuringRestore } from './unfinished-restore';
 
 interface BackupOptions extends ProgramOptions {
   readonly archive?: boolean;
@@ -77,28 +78,39 @@ async function take(subject: Subject, destination: Destination, options: BackupO
   await whileFrozen(mounts, () => moment.begin(options.inconsistent === true, destination.wishes));
   for (const image of moment.images) say(2, stateLine(subject, image));
   const damage: string[] = [];
+  let isOfNoUse = false;
   const look = async (): Promise<void> => {
-    for (const image of moment.images) damage.push(...(await knownDamageOf(subject, image)));
+    for (const image of moment.images) {
+      damage.push(...(await knownDamageOf(subject, image)));
+      isOfNoUse ||= await isHalfRestored(subject, image);
+    }
   };
   const read = (): Promise<void> => destination.read(moment);
   // Our own look at the images is not to count as the command's.
   await moment.confirm(destination.wishes?.watchesReads === true ? read().then(look) : look().then(read));
   await destination.commit(moment);
-  return { damage, time: moment.time.getTime() };
+  return { damage, isOfNoUse, time: moment.time.getTime() };
 }
 
 async function backup(given: string, words: readonly string[], options: BackupOptions): Promise<void> {
   const subject = await subjectOf(given);
   record(subject);
   const destination = destinationOf(subject, words, options);
-  const { damage, time } = await take(subject, destination, options).catch(async (error: unknown) => {
-    const left = await destination.abort();
-    if (!(error instanceof SetupError) && errorCode(error) === '') throw error;
-    throw new SetupError(`the backup of ${given} FAILED: ${errorText(error)}. ${left}.`);
-  });
+  const { damage, isOfNoUse, time } = await take(subject, destination, options).catch(
+    async (error: unknown) => {
+      const left = await destination.abort();
+      if (!(error instanceof SetupError) && errorCode(error) === '') throw error;
+      throw new SetupError(`the backup of ${given} FAILED: ${errorText(error)}. ${left}.`);
+    },
+  );
   await destination.afterwards?.(damage.length === 0);
   if (damage.length === 0) record(subject, time);
   for (const sentence of damage) say(2, `Warning: ${sentence}`);
+  // It is kept: it may be all that is left of the former data.
+  if (isOfNoUse)
+    throw new SetupError(
+      takenDuringRestore(`the backup of ${given} to ${destination.name} was written, but`),
+    );
   const doubt =
     damage.length === 0
       ? ''

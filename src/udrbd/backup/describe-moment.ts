@@ -38,6 +38,9 @@ export function stateLine(subject: Subject, image: ImageFacts): string {
   return `${subject.resource.name}/${volume} on ${subject.host}: ${facts}.${doubt === undefined ? '' : ` ${doubt}`}`;
 }
 
+export const isHalfRestored = async ({ directory }: Subject, image: ImageFacts): Promise<boolean> =>
+  isUnfinishedRestore(await headOf(directory, image));
+
 /** Sentences on what scrubs, verifies and resyncs have found of this node's disk, and on what a restore has left. */
 export async function knownDamageOf(subject: Subject, image: ImageFacts): Promise<readonly string[]> {
   const { volume, lost } = image;
@@ -51,7 +54,7 @@ export async function knownDamageOf(subject: Subject, image: ImageFacts): Promis
   const others = resource.connections.filter(({ peerNodeId }) => differingNodes.includes(peerNodeId));
   const name = `${resource.name}/${volume} on ${host}`;
   return [
-    isUnfinishedRestore(await headOf(directory, image)) &&
+    (await isHalfRestored(subject, image)) &&
       `A restore of ${name} has not finished: the image is partly overwritten, and of no use. Repeat the restore.`,
     here.length > 0 &&
       `A scrub has found damage in ${name}: ${blocksIn(here)} of its blocks, the first at byte ${here[0]?.offset}.`,

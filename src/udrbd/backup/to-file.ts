@@ -45,18 +45,19 @@ export class ToFile implements Destination {
     private readonly subject: Subject,
     readonly name: string,
   ) {
-    this.refuseExisting();
+    try {
+      this.refuseExisting();
+      this.partial = fs.mkdtempSync(`${path.resolve(name)}.partial-`);
+    } catch (error) {
+      if (error instanceof SetupError) throw error;
+      throw new SetupError(`${name} cannot be written: ${errorText(error)}`);
+    }
     this.isFolder = subject.devices.length > 1 || name.endsWith('/');
     if (!this.isFolder && OTHER_FORMAT.test(name))
       say(
         2,
         `Warning: ${name} will be a raw image, whatever its name says: see 'udrbd backup --help' for other formats.`,
       );
-    try {
-      this.partial = fs.mkdtempSync(`${path.resolve(name)}.partial-`);
-    } catch (error) {
-      throw new SetupError(`${name} cannot be written: ${errorText(error)}`);
-    }
     this.guardian = new Guardian('rm -rf -- "$1"', [this.partial]);
   }
   private refuseExisting(): void {

@@ -64,7 +64,8 @@ function rateOf(text: string | undefined): number | undefined {
 
 function saveFolder({ directory }: Subject, given: string | undefined): string {
   if (given === undefined) return scrubFolderOf(directory);
-  if (fs.existsSync(given) && fs.statSync(given).isDirectory()) return path.resolve(given);
+  if (!fs.existsSync(given)) throw new SetupError(`--save: ${given} does not exist. Make that folder first`);
+  if (fs.statSync(given).isDirectory()) return path.resolve(given);
   throw new SetupError(`--save: ${given} is not a folder`);
 }
 

@@ -1,5 +1,5 @@
 /** The tracker against a model, with a superblock and files whose writes complete late, fail, or are cut off by a crash. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { TRACKED_BLOCK } from '../../../src/control/channel/backup-line';
 import { addPage, BlockSet, PAGE_SPAN } from '../../../src/daemon/backup/block-set';
 import {
@@ -180,7 +180,7 @@ test.each([
   });
   let compared = 0;
   await fc.assert(
-    fc.asyncProperty(history, async (operations) => {
+    fc.property(history, async (operations) => {
       const rig = new Rig();
       for (const [name, number] of operations) {
         await OPERATIONS[name][1](rig, number);
@@ -198,9 +198,9 @@ test.each([
   expect(compared).toBeGreaterThan(50);
 });
 
-test('a set of blocks finds what was added, across its pages', () => {
+test('a set of blocks finds what was added, across its pages', async () => {
   const near = fc.integer({ min: -200, max: 200 }).map((sectors) => PAGE_SPAN + sectors * 2048);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(near, fc.nat(200_000))), near, fc.boolean(), (ranges, from, isIn) => {
       const [blocks, end] = [new BlockSet(), PAGE_SPAN + MiB];
       for (const range of ranges) blocks.add(...range);

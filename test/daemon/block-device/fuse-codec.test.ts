@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   attributesChanged,
   attributesReply,
@@ -72,9 +72,9 @@ test('what is cut short, too long or lies about its length is refused', () => {
   expect(decodeRequest(Buffer.alloc(0), found)).toBe(false);
 });
 
-test('any bytes are either a request or refused', () => {
+test('any bytes are either a request or refused', async () => {
   const found = emptyRequest();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, honest) => {
       const buffer = Buffer.from(bytes);
       if (honest && buffer.length >= 4) buffer.writeUInt32LE(buffer.length, 0);

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type DiskIo } from '../../../src/daemon/disk/disk-settings';
 import { FileDisks } from '../../../src/daemon/disk/file-disks';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
@@ -81,7 +81,7 @@ describe.each(KINDS)('$name', ({ io, inMemory, sectorSize }) => {
       fill: fc.integer({ min: 1, max: 255 }),
     });
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
         let end = 0;
         const results = steps.map(({ kind, sectors, fill }) => {
           const from = end;

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteReader } from '../../../src/daemon/nbd/byte-reader';
 import { pause, until } from '../../until';
 import { clientFlags, contextOption, goOption, option, request, Session } from './nbd-session';
@@ -29,8 +29,8 @@ async function open(dialect: 'simple' | 'structured' | 'extended', name = ''): P
 }
 
 describe('a byte reader', () => {
-  test('gives back what was pushed, whatever the pieces', () => {
-    fc.assert(
+  test('gives back what was pushed, whatever the pieces', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 30 })),
         fc.array(fc.nat(40), { minLength: 1 }),
@@ -146,7 +146,7 @@ describe('transmission', () => {
     async (dialect) => {
       const extended = dialect === 'extended';
       await fc.assert(
-        fc.asyncProperty(
+        fc.property(
           fc.array(operation, { maxLength: 12 }),
           fc.array(fc.integer({ min: 1, max: 700 }), { minLength: 1, maxLength: 6 }),
           async (operations, cuts) => {
@@ -228,7 +228,7 @@ describe('transmission', () => {
   });
   test('garbage never throws; the connection is answered or ended, the device is closed', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.constantFrom('simple' as const, 'structured' as const, 'extended' as const),
         fc.array(
           fc.oneof(
@@ -257,7 +257,7 @@ describe('transmission', () => {
       fc.constant(goOption('ro')),
     );
     await fc.assert(
-      fc.asyncProperty(fc.boolean(), fc.array(piece), async (flagsFirst, chunks) => {
+      fc.property(fc.boolean(), fc.array(piece), async (flagsFirst, chunks) => {
         const session = new Session(SIZE);
         if (flagsFirst) session.give(clientFlags);
         for (const chunk of chunks) session.give(chunk);

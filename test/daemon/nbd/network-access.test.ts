@@ -258,7 +258,7 @@ test('what comes together with the wish for TLS is not taken for encrypted', asy
   };
   const socket = net.connect({ host: '127.0.0.1', port });
   let heard = Buffer.alloc(0);
-  socket.on('data', (bytes) => (heard = Buffer.concat([heard, bytes])));
+  socket.on('data', (bytes: Buffer) => (heard = Buffer.concat([heard, bytes])));
   socket.write(Buffer.concat([Buffer.from([0, 0, 0, 3]), option(3), option(5), option(3)]));
   await new Promise((resolve) => socket.on('close', resolve));
   // The greeting, and that TLS is required.

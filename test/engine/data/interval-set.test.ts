@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Interval, IntervalKind, IntervalSet } from '../../../src/engine/model/interval-set';
 
 const range = fc.record({
@@ -8,8 +8,8 @@ const range = fc.record({
   removes: fc.nat(10),
 });
 
-test('overlaps are found as by comparing with every range', () => {
-  fc.assert(
+test('overlaps are found as by comparing with every range', async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 40 }), (ranges) => {
       const set = new IntervalSet();
       const model: Interval[] = [];

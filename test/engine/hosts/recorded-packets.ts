@@ -33,15 +33,13 @@ export function comparable(packet: Packet): string {
     case 'P_UUIDS110':
       return describePacket(withoutUnallocated({ ...packet, flags: packet.flags & ~OURS }));
     default:
-      return (
-        describePacket(packet)
-          .replace(/ (block|oldest|youngest|id)=[0-9a-f]{16}/g, '')
-          .replace(/ barrier=\d+/, '')
-          .replace(/ sequence=\d+/, '')
-          .replace(/ tid=\d+/, '')
-          // Padding for the kernel module.
-          .replace(/ asOf=\d+/, '')
-      );
+      return describePacket(packet)
+        .replace(/ (block|oldest|youngest|id)=[0-9a-f]{16}/g, '')
+        .replace(/ barrier=\d+/, '')
+        .replace(/ sequence=\d+/, '')
+        .replace(/ tid=\d+/, '')
+        // Padding for the kernel module.
+        .replace(/ asOf=\d+/, '');
   }
 }
 

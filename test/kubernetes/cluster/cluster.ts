@@ -18,7 +18,9 @@ export const NODES = ['n1', 'n2', 'n3'];
 export function whatIsMissingForCluster(): string | undefined {
   const isThere = (name: string): boolean =>
     (process.env.PATH ?? '').split(':').some((folder) => fs.existsSync(path.join(folder, name)));
-  const absent = ['mmdebstrap', 'micromamba', 'openssl', 'mkfs.xfs'].find((name) => !isThere(name));
+  const absent = ['mmdebstrap', 'micromamba', 'openssl', 'mkfs.xfs', 'patchelf'].find(
+    (name) => !isThere(name),
+  );
   if (absent !== undefined) return `${absent} is not installed`;
   return whatIsMissing() ?? (fs.existsSync('/sys/fs/cgroup/memory') ? undefined : 'kube.sh needs cgroup v1');
 }
@@ -70,7 +72,7 @@ async function makeImages(): Promise<void> {
   const installed = 'usr/local/lib/node_modules/udrbd';
   const udrbd = await layer(
     'udrbd',
-    `mkdir -p ${installed} usr/local/bin; cp '${process.execPath}' usr/local/bin/node
+    `mkdir -p ${installed}; KUBE_DIR='${FOLDER}' '${SCRIPT}' add-node . '${process.execPath}'
     tar -C '${SOURCES}' -c bin packaging package.json dist/native $(cd '${SOURCES}'; echo dist/*.cjs) | tar -C ${installed} -x
     for name in udrbd-node drbdadm drbdsetup; do ln -s ../lib/node_modules/udrbd/bin/$name usr/local/bin/; done`,
   );

@@ -21,7 +21,7 @@ make_images() {
   local installed=usr/local/lib/node_modules/udrbd layers=("$KUBE_DIR/images/debian.layer")
   mkdir -p "$work"/{images,1/usr/local/bin,{1,2}/$installed/dist}
   (cd "$sources" && cp -a --parents bin packaging package.json dist/native dist/*.cjs "$work/1/$installed")
-  cp "$node" "$work/1/usr/local/bin/node"
+  "$kube" add-node "$work/1" "$node"
   ln -s "/$installed/bin/udrbd-node" "$work/1/usr/local/bin/"
   echo 2 >"$work/2/$installed/dist/next-release"
   for release in 1 2; do

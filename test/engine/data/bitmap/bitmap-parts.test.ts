@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BITMAP_PAGE_BYTES, DeviceBitmap } from '../../../../src/engine/bitmap/device-bitmap';
 import { bitmapBytePosition } from '../../../../src/metadata/bitmap-geometry';
 
@@ -107,9 +107,9 @@ function expectSame(bitmap: DeviceBitmap, model: Model): void {
 
 test.each([1, 2, 32, 256])(
   'whatever happens to a bitmap, its dirty pages bring the disk up to date, and reading that gives the bitmap: %i blocks a bit',
-  (blocks) => {
+  async (blocks) => {
     const bytesPerBit = blocks * 4096;
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { minLength: 1, maxLength: 12 }), (operations) => {
         const model = Array.from({ length: SLOTS }, () => new Uint8Array(BITS));
         let bitmap = new DeviceBitmap(BITS * 8, SLOTS, bytesPerBit);

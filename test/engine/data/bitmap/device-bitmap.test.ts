@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { DeviceBitmap } from '../../../../src/engine/bitmap/device-bitmap';
 import { bitmapBytePosition } from '../../../../src/metadata/bitmap-geometry';
 
@@ -30,8 +30,8 @@ const operation = fc.record({
   sectors: fc.integer({ min: 1, max: 700 }),
 });
 
-test('ranges widen when set, shrink when cleared, and counts stay exact', () => {
-  fc.assert(
+test('ranges widen when set, shrink when cleared, and counts stay exact', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 64, max: 4096 }),
       fc.array(operation, { maxLength: 60 }),

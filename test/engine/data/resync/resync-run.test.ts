@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { addRange, type SectorRange, without } from '../../../../src/engine/model/sector-range';
 
 const range = fc.record({ sector: fc.nat(100_000), sectors: fc.integer({ min: 1, max: 2048 }) });
 
-test('a list of ranges covers all that was added, and stays short', () => {
-  fc.assert(
+test('a list of ranges covers all that was added, and stays short', async () => {
+  await fc.assert(
     fc.property(fc.array(range, { maxLength: 600 }), (added) => {
       const ranges = added.reduce<readonly SectorRange[]>(addRange, []);
       expect(ranges.length).toBeLessThanOrEqual(256);
