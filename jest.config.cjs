@@ -5,7 +5,8 @@ const fs = require('node:fs');
 const vendored = ['chevrotain', 'chalk', 'commander', 'execa'];
 const common = {
   rootDir: __dirname,
-  transform: { '\\.ts$': '<rootDir>/scripts/jest-esbuild.cjs' },
+  transform: { '\\.ts$|/(fast-check|pure-rand)/.*\\.js$': '<rootDir>/scripts/jest-esbuild.cjs' },
+  transformIgnorePatterns: ['/node_modules/(?!fast-check/|pure-rand/)'],
   moduleFileExtensions: ['ts', 'js', 'cjs', 'json'],
   moduleNameMapper: Object.fromEntries(
     vendored.map((name) => [`^${name}$`, `<rootDir>/dist/vendor/${name}.cjs`]),

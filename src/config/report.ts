@@ -45,7 +45,7 @@ export class Reporter {
   ): void {
     const token = details.token;
     const range =
-      token === undefined || Number.isNaN(token.startOffset)
+      token === undefined || token.startOffset < 0
         ? undefined
         : { start: token.startOffset, end: endOf(token) };
     this.diagnostics.push({
