@@ -37,6 +37,8 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
   host = new SystemdHost(false);
   for (const release of ['1', '2']) host.write(`/root/${release}.rpm`, build(release));
   await host.boot();
+  // Where the package nodejs has it: RPM's scripts do not look in /usr/local.
+  await host.sh('[ /usr/bin/node -ef "$(command -v node)" ] || ln -sf "$(command -v node)" /usr/bin/node');
   const installed = await host.sh(`rm -rf /etc/drbd.conf /etc/drbd.d /var/lib/drbd
     cp -a --parents ${AGENTS} /root; rm -r ${AGENTS}
     rpm --install --nodeps /root/1.rpm; systemctl is-enabled drbdd; systemctl is-active drbdd; rpm --verify --nodeps udrbd`);
