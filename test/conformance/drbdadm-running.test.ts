@@ -116,7 +116,8 @@ withRealTool(
       for (const rc of codes) {
         if (command === 'split-brain r1' && rc !== codes[0]) continue;
         const args = command.split(' ');
-        const real = run('drbdadm', args, fail, rc);
+        // The real tool takes a killed back end for a success (docs/differences.md).
+        const real = run('drbdadm', args, fail, rc === 'KILL' ? '137' : rc);
         const ours = run(own, args, fail, rc);
         expect({ command, fail, rc, ...ours }).toEqual({ command, fail, rc, ...real });
         compared += 1;

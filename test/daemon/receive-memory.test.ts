@@ -23,7 +23,9 @@ const lengths = fc.array(
   fc.oneof(fc.nat(5000), fc.nat(200_000), fc.constantFrom(1 << 20, 65_532, 65_536, 3 << 20)),
   { minLength: 1, maxLength: 12 },
 );
-const sizes = fc.iterator(fc.oneof(fc.integer({ min: 1, max: 300_000 }), fc.constant(Infinity)));
+const sizes = fc.iterator(fc.oneof(fc.integer({ min: 1, max: 300_000 }), fc.constant(Infinity)), {
+  minLength: Infinity,
+});
 
 /** Puts `bytes` into the memory in pieces; `consume` is called after each. */
 function feed(

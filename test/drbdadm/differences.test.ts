@@ -208,9 +208,20 @@ test.each(['before-resync-target', 'fence-peer'])('a killed %s handler has faile
   });
 });
 
+test.each([
+  ['primary', 137],
+  ['down', 137],
+  ['up', 1],
+])('%s has failed when its back end is killed', async (command, exit) => {
+  const killed = path.join(directory, 'killed');
+  fs.writeFileSync(killed, '#!/bin/sh\nkill -9 $$\n', { mode: 0o755 });
+  const words = ['-c', configured(plain), '-s', killed, '-m', killed, command, 'r0'];
+  expect(await drbdadm('alpha', words)).toMatchObject({ exit, stderr: expect.stringContaining('137') });
+});
+
 test('a resource given up after a failure is told once, not on every pass', async () => {
   const set = path.join(directory, 'drbdsetup');
-  fs.writeFileSync(set, '#!/bin/sh\n[ "$1" = new-minor ] && kill -9 $$\nexit 0\n', { mode: 0o755 });
+  fs.writeFileSync(set, '#!/bin/sh\n[ "$1" = new-minor ] && kill -PIPE $$\nexit 0\n', { mode: 0o755 });
   const file = configured(plain);
   const answer = await drbdadm('alpha', ['-c', file, '-s', set, '-m', '/bin/true', 'up', 'r0']);
   const told = answer.stderr.split('\n').filter((line) => line.includes('skipped due to earlier error'));

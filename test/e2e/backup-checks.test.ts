@@ -125,7 +125,7 @@ test('a place that cannot be used is named in one line', async () => {
   await fails('beta', 'udrbd backup r0/0 plain/x', /^udrbd: plain\/x cannot be written: .*\n?$/);
   await fails('beta', 'udrbd backup r0/0 plain/x --incremental', /^udrbd: .*plain\/x.*\n?$/);
   await fails('beta', 'udrbd backup --check plain/x', /^udrbd: .*plain\/x.*\n?$/);
-  await fails('alpha', 'udrbd scrub r0 --repair --save absent', /absent does not exist. Make that folder/);
+  await fails('alpha', 'udrbd scrub r0 --repair --save absent', /absent does not exist/);
   await fails('alpha', 'udrbd scrub r0 --repair --save plain', /plain is not a folder/);
 });
 

@@ -7,7 +7,7 @@ import { Patience, within } from '../execution/time-limits';
 
 /** What became of a call. */
 export interface CallResult {
-  /** Exit status; -1: killed by a signal, unless it is a handler; 256: ran out of time with its messages suppressed. */
+  /** Exit status; 128 and more: killed by a signal; -1: nobody reads its output any more; 256: ran out of time with its messages suppressed. */
   readonly code: number;
   /** Standard error, if it was held. */
   readonly errors: string;
@@ -165,7 +165,8 @@ export async function runProgram(
     io.stderr(`The handler was ended by ${result.signal}\n`);
     return { ...ended, code: shellStatus({ signal: result.signal }) };
   }
-  if (result.signal !== undefined) return { ...ended, code: -1 };
+  if (result.signal !== undefined)
+    return { ...ended, code: result.signal === 'SIGPIPE' ? -1 : shellStatus({ signal: result.signal }) };
   if (shown) io.stderr('Can not exec\n');
   return { ...ended, code: 20 };
 }

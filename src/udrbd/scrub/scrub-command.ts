@@ -64,7 +64,7 @@ function rateOf(text: string | undefined): number | undefined {
 
 function saveFolder({ directory }: Subject, given: string | undefined): string {
   if (given === undefined) return scrubFolderOf(directory);
-  if (!fs.existsSync(given)) throw new SetupError(`--save: ${given} does not exist. Make that folder first`);
+  if (!fs.existsSync(given)) throw new SetupError(`--save: ${given} does not exist. Give a folder that does`);
   if (fs.statSync(given).isDirectory()) return path.resolve(given);
   throw new SetupError(`--save: ${given} is not a folder`);
 }
