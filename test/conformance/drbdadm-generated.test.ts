@@ -49,12 +49,14 @@ function versionDifference(
 /** What 9.22 prints for a floating host as 9.34 does: with its sanitised name (config-language.md 14). */
 function as934(stdout: string): string {
   const host =
-    /(--_name=|host |<host name="|"_name" value=")(?:ipv6(?: |\\ )\\?\[([^\]\\]+)\\?\]|(\d+\.\d+\.\d+\.\d+)):(\d+)/g;
-  return stdout.replace(
+    /(--_name=|host |<host name="|"_name" value="|_name +")(?:ipv6(?: |\\ )\\?\[([^\]\\]+)\\?\]|(\d+\.\d+\.\d+\.\d+)):(\d+)/g;
+  const renamed = stdout.replace(
     host,
     (_, before: string, six: string | undefined, four: string | undefined, port: string) =>
       `${before}${`${six ?? four ?? ''}:${port}`.replace(/[^A-Za-z0-9+._-]/g, '_')}`,
   );
+  // Without its colon, `dump` does not quote it.
+  return renamed.replace(/(_name +)"([\w.]+_\d+)"/g, '$1$2');
 }
 
 /** The real tool leaves out the device of a stacked section, but for some (docs/internals/differences.md). */

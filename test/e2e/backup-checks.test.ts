@@ -87,6 +87,8 @@ test.each([
 
 test('--unchecked writes nothing if a volume is missing behind the first damage', async () => {
   await fill(3, 3);
+  // A restore that has failed above has left this volume unfinished.
+  await lab.fill('alpha', 0, 4, 1);
   await succeeds('beta', 'udrbd backup r0 - --archive > archive && udrbd backup r0 folder');
   await succeeds('beta', 'truncate -s 3M archive folder/0.img && rm folder/1.img');
   await fill(5, 3);
