@@ -3,6 +3,7 @@
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const path = require('node:path');
+require('../bin/check-node.cjs');
 
 const root = path.dirname(__dirname);
 const LANES = [
