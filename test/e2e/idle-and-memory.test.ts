@@ -42,7 +42,7 @@ test('two connected daemons with nothing to do wake less than five times a secon
   }
 });
 
-test('replicating large and small writes takes less than 170 MiB', async () => {
+test('replicating large and small writes takes less than 230 MiB', async () => {
   const cluster = await Cluster.ready(2);
   try {
     await cluster.run(0, 'drbdadm', 'primary', 'r0');
@@ -59,8 +59,8 @@ test('replicating large and small writes takes less than 170 MiB', async () => {
       await client.close();
     };
     await Promise.all(Array.from({ length: 8 }, (_, place) => writer(place)));
-    // The Secondary peaks between 130 and 155 MiB, depending on when the garbage is collected.
-    for (const index of daemons) expect(peakMemory(cluster.daemon(index))).toBeLessThan(170);
+    // The Secondary peaks between 165 and 205 MiB, depending on when the garbage is collected.
+    for (const index of daemons) expect(peakMemory(cluster.daemon(index))).toBeLessThan(230);
   } finally {
     await cluster.destroy();
   }

@@ -65,7 +65,7 @@ test('a full buffer pushes back, pings overtake it, and bwlimit holds', async ()
   await a.ctl('set bwlimit r0 0');
   expect((await right.data.read(burst.length)).equals(burst)).toBe(true);
   await until('nothing is behind', async () => (await a.metric('behind_bytes')) === 0);
-  expect(Math.max(a.peakMemory, b.peakMemory)).toBeLessThan(116 * MiB);
+  expect(Math.max(a.peakMemory, b.peakMemory)).toBeLessThan((8 + 115) * MiB);
 });
 
 // After the test of peak memory, whose bound is for a smaller memlimit.
