@@ -87,6 +87,7 @@ function addDocumentation() {
   for (const name of [
     'README.md',
     'CONTRIBUTING.md',
+    'CHANGELOG.md',
     'EVIDENCE.md',
     'packaging/README.md',
     ...pages.map((page) => `docs/${page}`),

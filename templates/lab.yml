@@ -4,7 +4,7 @@
   variables:
     # What npm can install: a package made by 'npm pack', or a folder with a clone in which 'npm run setup' was run.
     # A package that was renamed to udrbd.tgz is found, too.
-    UDRBD_PACKAGE: udrbd-0.2.0.tgz
+    UDRBD_PACKAGE: udrbd-0.3.0.tgz
     LAB_COMMAND: udrbd lab status --check
     LAB_HOSTS: 2
     # More words for 'udrbd lab run'.
