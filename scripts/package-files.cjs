@@ -88,7 +88,6 @@ function addDocumentation() {
     'README.md',
     'CONTRIBUTING.md',
     'CHANGELOG.md',
-    'EVIDENCE.md',
     'packaging/README.md',
     ...pages.map((page) => `docs/${page}`),
   ])

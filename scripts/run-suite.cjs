@@ -1,16 +1,17 @@
 'use strict';
-// Runs one suite of suites.cjs, and records the result for the page of evidence.
-//   npm run suite                        lists the suites
-//   npm run suite NAME [-- ARGUMENT...]  with arguments, such as a test file, nothing is recorded
-//   node scripts/run-suite.cjs --lane L  prints NAME@NICENESS of the suites in a lane of .ci/run
+// Runs suites of suites.cjs.
+//   npm run suite                             lists the suites
+//   npm run suite NAME [-- ARGUMENT...]       runs one; an argument may be a test file
+//   node scripts/run-suite.cjs --lane L       runs those of a lane of CI, up to the first that fails
+//   node scripts/run-suite.cjs --list-lane L  prints their NAME@NICENESS, for .ci/run
+// With UDRBD_RELEASE the last line tells the release check what has run, and the status is 3 if some of it could not.
 const { spawn } = require('node:child_process');
 const { once } = require('node:events');
 const path = require('node:path');
 const readline = require('node:readline');
 const { setTimeout: pause } = require('node:timers/promises');
 const { stripVTControlCharacters } = require('node:util');
-const { addRun, hashOfPrograms } = require('./evidence/records.cjs');
-const suites = require('./suites.cjs');
+const { suites } = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
 const isRelease = process.env.UDRBD_RELEASE !== undefined;
@@ -20,7 +21,6 @@ function tally(run, suite, line) {
   const counted = suite.cases?.[0].exec(line);
   if (counted) run.cases += Number(counted[1] ?? 1);
   run.skipped += Number(/^Tests:.* (\d+) skipped/.exec(line)?.[1] ?? 0);
-  if (/^(FAIL|shortening )/.test(line)) run.hasFinding = true;
   // What needs outside files is a suite of its own.
   if (line.startsWith('SKIPPED') && !OUTSIDE.some((name) => line.includes(name))) run.lacks.push(line);
 }
@@ -34,7 +34,7 @@ async function execute(name, suite, words) {
       ...process.env,
       ...(suite.files && { UDRBD_SUITE: name }),
       ...suite.env,
-      ...(isRelease && suite.release),
+      ...(isRelease && suite.whole),
     },
     stdio: ['inherit', 'pipe', 'pipe'],
   });
@@ -45,55 +45,51 @@ async function execute(name, suite, words) {
       .createInterface(child[stream])
       .on('line', (line) => tally(run, suite, stripVTControlCharacters(line)));
   }
-  let passedOn;
-  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill((passedOn = signal)));
+  for (const signal of ['SIGTERM', 'SIGHUP']) process.on(signal, () => child.kill(signal));
   const closed = new Promise((resolve) => child.on('close', resolve));
-  const [status, ownSignal] = await once(child, 'exit');
-  const signal = passedOn ?? ownSignal;
+  const [status] = await once(child, 'exit');
   run.status = status ?? 1;
   // A process that a test has left behind may keep the pipes open.
   await Promise.race([closed, pause(30_000, undefined, { ref: false })]);
   child.stdout.destroy();
   child.stderr.destroy();
-  // A random step would stay failed for good.
-  if (/^SIG(TERM|INT|HUP)$/.test(signal) && !run.hasFinding)
-    throw new Error(`${name} was stopped by ${signal}. Nothing is recorded`);
   return run;
 }
 
-/** A record that cannot be made costs the evidence, not the run. */
-function attempt(work) {
-  try {
-    return work();
-  } catch (error) {
-    console.error(`suite: the result is not recorded: ${error.message}`);
-    return undefined;
-  }
-}
-
-async function main([name, ...given]) {
-  if ([undefined, '--help', '--lane'].includes(name)) {
-    for (const [key, { what, ci, nice = 0 }] of Object.entries(suites))
-      if (name !== '--lane') console.log(`${key.padEnd(28)} ${what}`);
-      else if (ci === given[0]) console.log(`${key}@${nice}`);
-    return 0;
-  }
+async function runSuite(name, words) {
   if (!Object.hasOwn(suites, name))
     throw new Error(`no suite '${name}'. Use: ${Object.keys(suites).join(', ')}`);
   const suite = suites[name];
   if (suite.needs && !process.env[suite.needs]) throw new Error(`set ${suite.needs} for '${name}'`);
-  const isStep = given[0] === '--as-step';
-  const words = given.slice(isStep ? 1 : 0);
-  const isRecorded = words.length === 0 && (isStep || suite.ci !== undefined);
-  const hash = isRecorded ? attempt(() => hashOfPrograms(root, suite.uses)) : undefined;
-  const run = await execute(name, suite, words);
-  const isWhole = isRelease || suite.part === undefined;
-  const times = { ended: Date.now(), seconds: Math.round(process.uptime()) };
-  if (hash !== undefined) attempt(() => addRun(root, hash, { name, isWhole, ...run, ...times }, suite.uses));
+  const { status, cases, skipped, lacks } = await execute(name, suite, words);
+  if (status !== 0) return 1;
   // jest exits with 0 when a filter matches no test.
-  if (words.length > 0 && run.status === 0 && run.cases === 0 && run.skipped > 0)
-    throw new Error(`all ${run.skipped} tests of '${name}' were skipped, so nothing is checked`);
-  return run.status;
+  if (words.length > 0 && cases === 0 && skipped > 0)
+    throw new Error(`all ${skipped} tests of '${name}' were skipped, so nothing is checked`);
+  if (!isRelease || words.length > 0) return 0;
+  const counts = [`${cases} ${suite.cases[1]}`, ...(skipped > 0 ? [`${skipped} skipped`] : [])];
+  console.log(`suite: ${[...counts, ...new Set(lacks)].join('; ')}`);
+  return cases === 0 || lacks.length > 0 ? 3 : 0;
+}
+
+async function runLane(names, words) {
+  for (const name of names) {
+    // Arguments of `npm test` are meant for its tests, which come last.
+    const status = await runSuite(name, name === names.at(-1) ? words : []);
+    if (status === 1) return status;
+  }
+  return 0;
+}
+
+async function main([first, ...rest]) {
+  const inLane = Object.keys(suites).filter((name) => suites[name].ci === rest[0]);
+  if (first === '--lane') return runLane(inLane, rest.slice(1));
+  if (first === '--list-lane')
+    for (const name of inLane) console.log(`${name}@${rest[0] === 'clockless' ? 19 : 0}`);
+  else if (first === undefined || first === '--help')
+    for (const [name, { what }] of Object.entries(suites)) console.log(`${name.padEnd(28)} ${what}`);
+  else return runSuite(first, rest);
+  return 0;
 }
 
 main(process.argv.slice(2)).then(

@@ -12,7 +12,7 @@ const pagesIn = (folder: string): readonly string[] =>
   fs.readdirSync(path.join(root, folder)).filter((name) => name.endsWith('.md'));
 const PAGES = [...pagesIn('.'), 'packaging/README.md', ...pagesIn('docs').map((name) => `docs/${name}`)];
 const { scripts } = JSON.parse(read('package.json')) as { scripts: Record<string, string> };
-const suites: object = require('../../scripts/suites.cjs');
+const { suites }: { suites: object } = require('../../scripts/suites.cjs');
 
 /** The arguments of each call of a program in code blocks and code spans, up to `--` or the shell's next operator. */
 function callsOf(program: string, page: string): readonly (readonly string[])[] {

@@ -32,7 +32,7 @@ test.each(ofInit)('%s has the options that init writes, and no others', (name, l
 });
 
 test("the release check explores each layout of the README's promise", () => {
-  const suites: Record<string, { command: string[] }> = require('../../scripts/suites.cjs');
+  const suites: Record<string, { command: string[] }> = require('../../scripts/suites.cjs').suites;
   const explored = Object.keys(suites)
     .filter((name) => name.startsWith('explore-'))
     .flatMap((name) => suites[name]?.command.filter((_, at, words) => words[at - 1] === '--layout'));
