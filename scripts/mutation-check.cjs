@@ -211,7 +211,7 @@ async function findByHistory(program, mutation) {
   if (unmutated !== undefined)
     throw new Error(`${mutation.name}: its history fails without it: ${unmutated}`);
   const failure = await play(mutation, program);
-  return failure === undefined ? undefined : { failure };
+  return failure === undefined || failure.startsWith('not reached') ? undefined : { failure };
 }
 
 async function main() {

@@ -8,7 +8,7 @@ export const faultCount = (steps: readonly Step[]): number =>
 
 /** The node that has begun to be synced when the next step comes; undefined: the cluster has settled by then. */
 export const interruptedTarget = ({ pause }: Step): number | undefined =>
-  typeof pause === 'object' && 'host' in pause ? nodeIdOf(pause.host) : undefined;
+  typeof pause === 'object' && 'condition' in pause ? nodeIdOf(pause.condition[0]) : undefined;
 
 /** Undefined for what the lab has no command for. */
 export function labArguments({ verb, words }: Step, names: readonly string[]): string[] | undefined {

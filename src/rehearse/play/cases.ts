@@ -28,7 +28,7 @@ function asRun(run: RehearsedRun, budget: number, classes: readonly number[], dr
       if (!isSettled()) return faults();
       const target = cluster.nodes[run.stages.at(-1)?.syncTarget ?? -1];
       if (!isRepairing || left() <= 0 || target === undefined) return [];
-      const pause = { host: target.letter, text: 'Began resync as SyncTarget' };
+      const pause = { condition: `${target.letter}: Began resync as SyncTarget` };
       return [[...steps.slice(0, -1), { ...step, pause }]];
     },
     // When all faults are over, the cluster is as at the start, or waits for the operator.

@@ -29,6 +29,8 @@ export abstract class Cluster<N extends Node = Node> {
   readonly garbage: RandomStream | undefined;
   /** Bytes. Beyond them the disks may differ, by `resize --assume-clean`. */
   equalBelow = Infinity;
+  /** Each says at the end of a history which of its steps was not reached, if any. */
+  readonly misses: (() => string | undefined)[] = [];
 
   constructor(
     readonly world: World,

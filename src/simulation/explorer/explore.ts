@@ -1,5 +1,7 @@
 /** Plays every short sequence of faults, operations and repairs on a managed cluster, shortest first, and checks the promises. */
 import { type Layout, symmetryClasses } from '../cluster/layout';
+import { Violation } from '../cluster/violation';
+import { firstMiss } from '../history/misses';
 import { type Step } from '../history/parse-history';
 import {
   isFault,
@@ -188,6 +190,8 @@ export function explore(
     let run: ExploredRun | undefined;
     const { findings } = withCluster(layout, (cluster) => {
       for (const step of after) playStep(cluster, step);
+      const miss = firstMiss(cluster);
+      if (miss !== undefined) throw new Violation(miss);
       play((run = new ExploredRun(cluster, exploration)));
     });
     const worst = worstOf(findings);

@@ -23,6 +23,11 @@ export class Arguments<C extends Cluster = Cluster> {
   word(): string {
     return this.step.words[this.next++] ?? '';
   }
+  rest(): string {
+    const words = this.step.words.slice(this.next);
+    this.next += words.length;
+    return words.join(' ');
+  }
   /** Only if this word is the next one. */
   takes(word: string): boolean {
     return this.step.words[this.next] === word && this.word() === word;

@@ -6,17 +6,25 @@ import { OPTION_GROUPS, optionValue } from '../cluster/option-groups';
 const COUNTED = ['completion', 'partial-write', 'disk-operation', 'change'] as const;
 export type Counted = (typeof COUNTED)[number];
 
-/** What passes after a step: milliseconds, the time to settle, until a host logs a text, a packet is about to arrive, or a request has ended. */
+/** `packet N`, counted among those of handshakes, UUID changes and two-phase commits; with `P_NAME from a to b`, among these. */
+export interface PacketPause {
+  readonly packet: number;
+  readonly only?: { readonly name: string; readonly from: string; readonly to: string };
+}
+
+/** What passes after a step: milliseconds, the time to settle, until a condition is met, a packet is about to arrive, or a request has ended. */
 export type Pause =
   | number
   | 'settle'
-  | { readonly host: string; readonly text: string }
-  | { readonly packet: number }
+  | { readonly condition: string }
+  | PacketPause
   | { readonly count: number; readonly of: Counted };
 export interface Step {
   readonly verb: string;
   readonly words: readonly string[];
   readonly pause: Pause;
+  /** `maybe STEP`: only a faulty engine need allow it, or do what it waits for. */
+  readonly isOptional?: boolean;
 }
 export interface History {
   readonly settings: ClusterSettings;
@@ -79,30 +87,47 @@ function managedSetting(line: string): Partial<Layout> | undefined {
   return name === 'load' ? { load: loadOf(words) } : undefined;
 }
 
-export function parseStep(line: string): Step {
-  const parts =
-    /^([^,]+)(,(?: ([\d.]+) ms| until (\w): (.+)| until (packet|completion|partial-write|disk-operation|change) (\d+))?)?$/.exec(
-      line,
-    );
-  if (parts === null)
-    throw new Error(
-      `'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT' or 'until packet|${COUNTED.join('|')} N'`,
-    );
-  const [, action = '', comma, milliseconds = '0', host, text = '', of, count] = parts;
-  const [verb = '', ...words] = action.split(' ');
-  if (host !== undefined) return { verb, words, pause: { host, text } };
-  if (of === 'packet') return { verb, words, pause: { packet: Number(count) } };
-  const counted = COUNTED.find((one) => one === of);
-  if (counted !== undefined) return { verb, words, pause: { of: counted, count: Number(count) } };
-  return { verb, words, pause: comma === undefined && verb !== 'expect' ? 'settle' : Number(milliseconds) };
+/** These steps only look: no time passes, and the application does nothing. */
+export const onlyLooks = (verb: string): boolean => verb === 'expect' || verb === 'reaches';
+
+/** Of what follows the comma. */
+function pauseOf(text: string): Pause | undefined {
+  if (/^(\d+(\.\d+)? ms)?$/.test(text)) return Number(text.slice(0, -3));
+  const [, condition] = /^until ([a-z]:? .+)$/.exec(text) ?? [];
+  if (condition !== undefined) return { condition };
+  const [, of, count, name, from = '', to = ''] =
+    /^until (\S+) ([1-9]\d*)(?: (P_\w+) from (\w) to (\w))?$/.exec(text) ?? [];
+  if (of === 'packet') return { packet: Number(count), ...(name && { only: { name, from, to } }) };
+  const counted = COUNTED.find((one) => one === of && name === undefined);
+  return counted && { of: counted, count: Number(count) };
 }
 
-export function printStep({ verb, words, pause }: Step): string {
-  const action = [verb, ...words].join(' ');
-  if (pause === 'settle') return action;
+export function parseStep(line: string): Step {
+  if (line.startsWith('maybe ')) return { ...parseStep(line.slice('maybe '.length)), isOptional: true };
+  // A line of a log may have commas.
+  if (line.startsWith('reaches ')) return { verb: 'reaches', words: line.split(' ').slice(1), pause: 0 };
+  const [, action = '', rest] = /^([^,]*)(?:, ?(.*))?$/.exec(line) ?? [];
+  const [verb = '', ...words] = action.split(' ');
+  const pause = rest === undefined && !onlyLooks(verb) ? 'settle' : pauseOf(rest ?? '');
+  if (pause === undefined)
+    throw new Error(
+      `'${line}': after a comma comes nothing, 'N ms', 'until HOST: TEXT', 'until HOST FACT VALUE', 'until packet N P_NAME from HOST to HOST' or 'until packet|${COUNTED.join('|')} N', with N from 1`,
+    );
+  return { verb, words, pause };
+}
+
+function printAwaited(pause: Extract<Pause, object>): string {
+  if ('condition' in pause) return pause.condition;
+  if ('of' in pause) return `${pause.of} ${pause.count}`;
+  const { packet, only } = pause;
+  return `packet ${packet}${only ? ` ${only.name} from ${only.from} to ${only.to}` : ''}`;
+}
+
+export function printStep({ verb, words, pause, isOptional }: Step): string {
+  const action = [...(isOptional === true ? ['maybe'] : []), verb, ...words].join(' ');
+  if (pause === 'settle' || verb === 'reaches') return action;
   if (typeof pause === 'number') return pause === 0 ? `${action},` : `${action}, ${pause} ms`;
-  if ('of' in pause) return `${action}, until ${pause.of} ${pause.count}`;
-  return `${action}, until ${'packet' in pause ? `packet ${pause.packet}` : `${pause.host}: ${pause.text}`}`;
+  return `${action}, until ${printAwaited(pause)}`;
 }
 
 /** The last of these steps, if there is one, lets the cluster settle. */

@@ -14,22 +14,28 @@ import { playManaged } from '../managed/play-managed';
 import { EvenStream } from '../world/random-stream';
 import { World } from '../world/world';
 import { BadStep, withLetters } from './arguments';
+import { awaitCondition } from './conditions';
+import { firstMiss, noteEndlessPause } from './misses';
 import { type History, type Step } from './parse-history';
-import { awaitLine, perform } from './steps';
+import { perform } from './steps';
 
 /** Milliseconds in which hosts connect, sync and calm down. */
 const USUAL_PAUSE = 4000;
 
-/** What went wrong; undefined: nothing. */
+/** What went wrong, or else the first step that was not reached; undefined: nothing. */
 export function playHistory(
   { settings, managed, steps }: History,
   traceSink?: (line: string) => void,
 ): string | undefined {
   const sink = traceSink && ((line: string): void => traceSink(withLetters(line)));
   try {
-    if (managed !== undefined) return worstOf(playManaged(managed, steps, sink).findings)?.text;
-    playChecked(new CheckedCluster(new World(1, sink, new EvenStream()), settings, drbdEngine), steps);
-    return undefined;
+    if (managed !== undefined) {
+      const cluster = playManaged(managed, steps, sink);
+      return worstOf(cluster.findings)?.text ?? firstMiss(cluster);
+    }
+    const cluster = new CheckedCluster(new World(1, sink, new EvenStream()), settings, drbdEngine);
+    playChecked(cluster, steps);
+    return firstMiss(cluster);
   } catch (error) {
     if (error instanceof BadStep) throw error;
     return withLetters(failureOf(error));
@@ -45,8 +51,9 @@ function playChecked(cluster: CheckedCluster, steps: readonly Step[]): void {
     if (pause === 'settle') cluster.letPass(USUAL_PAUSE);
     else if (typeof pause === 'number') {
       if (pause > 0) cluster.letPass(pause);
-    } else if (!('text' in pause)) throw new BadStep(step, "the setting 'manager' with a pause that counts");
-    else awaitLine(cluster, step, pause, USUAL_PAUSE);
+    } else if (!('condition' in pause))
+      throw new BadStep(step, "the setting 'manager' with a pause that counts");
+    else if (!awaitCondition(cluster, step, pause.condition, USUAL_PAUSE)) noteEndlessPause(cluster, step);
   }
   cluster.world.trace.line(() => '--- all is repaired');
   for (const node of cluster.nodes) {

@@ -6,8 +6,10 @@ import { type Node } from '../cluster/node';
 import * as requests from '../cluster/requests';
 import { Violation } from '../cluster/violation';
 import { type StopKind } from '../world/simulated-host';
-import { Arguments, withLetters } from './arguments';
+import { Arguments } from './arguments';
+import { watchFor } from './conditions';
 import { facts } from './facts';
+import { noteMiss } from './misses';
 import { printStep, type Step } from './parse-history';
 import { type NodeDisk } from '../cluster/node-disk';
 
@@ -76,12 +78,20 @@ const commands = onHost({
 });
 
 /** With a number: in the middle of whatever it does, at that use of a disk or the network from now. */
-const stop = (kind: StopKind) => (node: Node, args: Arguments) =>
-  node.alive && (args.isAtEnd ? node.stop(kind) : node.machine.crashSoon(args.number(), kind));
+const stop = (kind: StopKind) => (node: Node, args: Arguments) => {
+  if (!node.alive) return false;
+  if (args.isAtEnd) return node.stop(kind);
+  const life = node.machine.currentLife;
+  noteMiss(args.cluster, args.step, 'the host does not get that far', () => life.isAboutToCrash);
+  return node.machine.crashSoon(args.number(), kind);
+};
 
 /** `volume N` may follow the host. */
-const diskOf = (node: Node, args: Arguments): NodeDisk =>
-  (args.takes('volume') ? node.disks[args.number()] : undefined) ?? node.disk;
+function diskOf(node: Node, args: Arguments): NodeDisk {
+  const disk = node.disks[args.takes('volume') ? args.number() : 0];
+  if (disk === undefined) noteMiss(args.cluster, args.step, 'there is no such volume');
+  return disk ?? node.disk;
+}
 
 const ofMachines = onHost({
   kill: stop('process-killed'),
@@ -153,6 +163,10 @@ export const commonSteps = {
     const found = args.oneOf(facts)(node, args);
     if (found !== args.word()) throw new Violation(`expected ${args.step.words.join(' ')}, found ${found}`);
   },
+  reaches: (args) => {
+    const watch = watchFor(args.cluster, args.step, args.rest());
+    noteMiss(args.cluster, args.step, 'it never comes to that', () => !watch.isMet);
+  },
 } satisfies Steps;
 
 /** Does the step, and lets no time pass. False: it was left out. */
@@ -161,26 +175,9 @@ export function perform<C extends Cluster>(cluster: C, steps: Steps<C>, step: St
   const args = new Arguments(cluster, step);
   trace.line(() => `--- ${printStep(step)}`);
   const isDone = args.oneOf(steps, step.verb)(args) !== false;
-  if (!isDone) trace.line(() => '--- left out: not possible now');
+  if (!isDone) {
+    trace.line(() => '--- left out: not possible now');
+    noteMiss(cluster, step, 'it is not possible at that moment');
+  } else if (!args.isAtEnd) noteMiss(cluster, step, `'${args.rest()}' means nothing there`);
   return isDone;
-}
-
-/** Until the host of `, until HOST: TEXT` logs the text, or `patience` milliseconds have passed. */
-export function awaitLine(
-  cluster: Cluster,
-  step: Step,
-  line: { host: string; text: string },
-  patience: number,
-): void {
-  const { world } = cluster;
-  const { log } = new Arguments(cluster, step).host(line.host).machine;
-  const { listener } = log;
-  let isLogged = false;
-  log.listener = (text) => {
-    listener?.(text);
-    isLogged ||= withLetters(text).includes(line.text);
-  };
-  const end = world.now() + patience;
-  while (!isLogged && world.step(end));
-  log.listener = listener;
 }

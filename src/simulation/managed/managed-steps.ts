@@ -14,6 +14,7 @@ import {
 } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
 import { type Arguments } from '../history/arguments';
+import { noteMiss } from '../history/misses';
 import { commonSteps, onHost, type Steps } from '../history/steps';
 import { canBeAdded, canReplaceDisk } from './choices';
 import { type ManagedCluster } from './managed-cluster';
@@ -155,11 +156,13 @@ export const managedSteps: Steps<ManagedCluster> = {
     },
   }),
   // Ends when a write has completed and is not durable yet.
-  write: ({ cluster }) => {
+  write: ({ cluster, step }) => {
     const { world, nodes, patience } = cluster;
+    const isWritten = (): boolean => nodes.some(({ application }) => application.hasUnflushed);
     cluster.work();
     const end = world.now() + patience;
-    while (!nodes.some(({ application }) => application.hasUnflushed) && world.step(end));
+    while (!isWritten() && world.step(end));
+    if (!isWritten()) noteMiss(cluster, step, 'no write completes');
   },
   throttle: (args) => setThrottle(args.cluster, args.number()),
   unthrottle: ({ cluster }) => setThrottle(cluster),

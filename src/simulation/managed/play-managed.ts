@@ -1,9 +1,11 @@
 /** Plays steps on a managed cluster, and checks the promise whenever it has settled. */
 import { PACKETS } from '../../wire/packet-table';
 import { failureOf, Violation } from '../cluster/violation';
-import { type Counted, type Step } from '../history/parse-history';
-import { BadStep } from '../history/arguments';
-import { awaitLine, perform } from '../history/steps';
+import { type Counted, onlyLooks, type PacketPause, type Pause, type Step } from '../history/parse-history';
+import { Arguments, BadStep } from '../history/arguments';
+import { awaitCondition } from '../history/conditions';
+import { noteEndlessPause } from '../history/misses';
+import { perform } from '../history/steps';
 import { type Delivery } from '../world/event-queue';
 import { packetCommands } from '../world/packet-lines';
 import { compareDisks } from '../checker/compare-disks';
@@ -47,17 +49,31 @@ export function playStep(cluster: ManagedCluster, step: Step, interruptions?: In
   const { world } = cluster;
   const { pause } = step;
   if (perform(cluster, managedSteps, step)) cluster.availability.note(step);
-  if (step.verb !== 'expect') cluster.work();
+  if (!onlyLooks(step.verb)) cluster.work();
   interruptions?.atOnce();
   if (pause === 'settle') settle(cluster, interruptions?.atPacket);
   else if (typeof pause === 'number') {
     if (pause > 0) world.run(pause);
-  } else if ('packet' in pause) runUntilQuiet(cluster, ({ packet }) => packet === pause.packet);
-  else if ('of' in pause) awaitCount(cluster, pause.of, pause.count);
-  else awaitLine(cluster, step, pause, ROUNDS * cluster.patience);
+  } else if (!awaitEvent(cluster, step, pause)) noteEndlessPause(cluster, step);
 }
 
-function awaitCount(cluster: ManagedCluster, of: Counted, count: number): void {
+/** False if it does not come. */
+function awaitEvent(cluster: ManagedCluster, step: Step, pause: Extract<Pause, object>): boolean {
+  if ('packet' in pause) return awaitPacket(new Arguments(cluster, step), pause);
+  if ('of' in pause) return awaitCount(cluster, pause.of, pause.count);
+  return awaitCondition(cluster, step, pause.condition, ROUNDS * cluster.patience);
+}
+
+function awaitPacket(args: Arguments<ManagedCluster>, { packet, only }: PacketPause): boolean {
+  if (only === undefined) return runUntilQuiet(args.cluster, (moment) => moment.packet === packet);
+  const [from, to] = [args.host(only.from), args.host(only.to)];
+  const { number } = args.oneOf<{ readonly number: number }>(PACKETS, only.name);
+  let left = packet;
+  const isIt = (moment: Moment): boolean => moment.from === from && moment.to === to && --left === 0;
+  return runUntilQuiet(args.cluster, isIt, new Set([number]));
+}
+
+function awaitCount(cluster: ManagedCluster, of: Counted, count: number): boolean {
   const { world, nodes, patience } = cluster;
   const counted = {
     completion: () => cluster.completedWrites,
@@ -67,10 +83,15 @@ function awaitCount(cluster: ManagedCluster, of: Counted, count: number): void {
   }[of];
   const [goal, end] = [counted() + count, world.now() + patience];
   while (counted() < goal && world.step(end));
+  return counted() >= goal;
 }
 
-function decisivePackets({ nodes }: ManagedCluster, delivery: Delivery): Omit<Moment, 'packet'> | undefined {
-  const commands = packetCommands(delivery.bytes).filter((command) => DECISIVE.has(command));
+function packetsAmong(
+  wanted: ReadonlySet<number>,
+  { nodes }: ManagedCluster,
+  delivery: Delivery,
+): Omit<Moment, 'packet'> | undefined {
+  const commands = packetCommands(delivery.bytes).filter((command) => wanted.has(command));
   if (commands.length === 0) return undefined;
   const [from, to] = [delivery.from, delivery.to].map((at) => nodes.find(({ address }) => address === at));
   return from && to && { from, to, commands };
@@ -79,7 +100,12 @@ function decisivePackets({ nodes }: ManagedCluster, delivery: Delivery): Omit<Mo
 const hasHangingDisk = ({ nodes }: ManagedCluster): boolean =>
   nodes.some(({ disks }) => disks.some(({ medium }) => medium.hanging !== undefined));
 
-function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boolean | void): void {
+/** True if `endsAt` has ended it, which is told of the `wanted` packets. */
+function runUntilQuiet(
+  cluster: ManagedCluster,
+  endsAt?: (moment: Moment) => boolean | void,
+  wanted = DECISIVE,
+): boolean {
   const { world, nodes, layout } = cluster;
   const patience = Math.max(cluster.patience, hasHangingDisk(cluster) ? hangTimeout(layout) : 0);
   const began = world.now();
@@ -93,13 +119,14 @@ function runUntilQuiet(cluster: ManagedCluster, endsAt?: (moment: Moment) => boo
   const mostEvents = ownEvents() + (rate * nodes.length ** 2 * Math.max(patience, 30_000)) / 1000;
   let packet = 0;
   for (let event = world.nextEvent; event !== undefined && event.time <= end(); event = world.nextEvent) {
-    const arriving = endsAt && event.delivery && decisivePackets(cluster, event.delivery);
-    if (arriving !== undefined && endsAt?.({ packet: ++packet, ...arriving }) === true) return;
+    const arriving = endsAt && event.delivery && packetsAmong(wanted, cluster, event.delivery);
+    if (arriving !== undefined && endsAt?.({ packet: ++packet, ...arriving }) === true) return true;
     world.step();
     if (ownEvents() > mostEvents)
       throw new Violation(`the nodes never fall quiet: ${complaints(cluster).slice(0, 2).join(', ')}`);
   }
   world.run(Math.max(0, end() - world.now()));
+  return false;
 }
 
 /** The manager tries again what was refused, and the application reads and commits. True if that changed a status. */
@@ -167,7 +194,7 @@ export function playManaged(
 ): ManagedCluster {
   const play = (cluster: ManagedCluster): void => {
     for (const step of steps) playStep(cluster, step);
-    repairAll(cluster, steps.at(-1)?.pause === 'settle');
+    repairAll(cluster, steps.findLast(({ verb }) => verb !== 'reaches')?.pause === 'settle');
   };
   return withCluster(layout, play, traceSink);
 }

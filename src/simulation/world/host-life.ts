@@ -39,6 +39,9 @@ export class HostLife {
   crashAfterCalls(calls: number): void {
     this.callsUntilCrash = calls;
   }
+  get isAboutToCrash(): boolean {
+    return this.callsUntilCrash < Infinity;
+  }
   /** Every port call with an effect outside passes here. */
   countCall(): void {
     if (--this.callsUntilCrash > 0) return;

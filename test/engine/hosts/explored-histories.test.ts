@@ -14,7 +14,7 @@ test.each([
   ['tiebreaker-both', 'isolate a; power-off b; heal a b; up b,; fail b'],
   ['tiebreaker', 'unplug a b, until packet 10; fail a; heal a b; mend a'],
   ['tiebreaker', 'power-off b; up b, until packet 21; pull a; mend a'],
-  ['tiebreaker', 'fail b, until packet 15; fail a; mend b; mend a'],
+  ['tiebreaker', 'fail b, until a peer-disk b Diskless; fail a; mend b; mend a'],
   ['three-disks', 'isolate a; write,; power-off c; heal a c; up c,; fail b; heal a b'],
   ['three-disks', 'isolate a,; fail b; fail a; heal a b; mend b; heal a c'],
   ['three-disks', 'power-off a; up a, until packet 25; power-off a; up a'],

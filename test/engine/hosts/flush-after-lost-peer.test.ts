@@ -23,7 +23,7 @@ describe.each(['tiebreaker', 'three-disks'])('%s', (layout) => {
 test('the same holds if the Primary is suspended because another volume has no data', () => {
   const load = 'volumes 2; load seed=407 writers=8 burst=6 flushes=0.15 reads=0.4 scatter=0.3';
   const steps =
-    'lag b c 110 data,; throttle 40, 1 ms; kill a; fail b volume 1; power-off c; up c; up a; busy, until disk-operation 26; mend b,; slow-disk b 35,; up b, until completion 3; power-off b';
+    'lag b c 110 data,; throttle 40, 1 ms; kill a; fail b volume 1; power-off c; up c; up a; busy, 30978 ms; mend b,; slow-disk b 35, until completion 3; power-off b';
   expect(failureOf('two-disks-client-linstor', load, steps)).toBeUndefined();
 });
 
@@ -35,7 +35,7 @@ describe("c and the Primary's disk both drop a completed write, before a new cur
   test.each([
     'mend c,; isolate b',
     'isolate b,; mend c, 600 ms',
-    'up b; cut c b,; mend c,; cut a b; mend c,',
+    'wait; cut c b,; mend c,; cut a b; mend c,',
     'power-off b; mend c',
     'isolate b; mend c; mend a',
     'reload c, 600 ms; isolate b, 3 ms; mend c,',

@@ -22,6 +22,6 @@ test.each([1.1, 1.3, 1.6])('no read is served if the commit is lost after %f ms'
 
 test('a lost disk that was sent a UUID which the Primary has withdrawn does not make the reporting disks look older', () => {
   const steps =
-    'luck 537; load; slow-votes b 353,; slow-disk d 11,; invalidate b, until change 4; power-off c, until change 1; refuse-writes a, 57 ms; write,';
+    'luck 537; load; slow-votes b 353,; slow-disk d 11,; invalidate b, until change 4; power-off c, until change 1; refuse-writes a, 57 ms; wait';
   expect(failureOf(steps, 'three-disks-client')).toBeUndefined();
 });

@@ -17,13 +17,13 @@ function expectErrorsAtFirstRefusal(trace: readonly string[]): void {
 }
 
 test('a Primary that has lost its disk and its peers is demoted soon enough to attach again', () => {
-  const losesAll = 'slow-disk a 11,; slow-disk b 11,; pull b, until change 7; isolate b,; mend b,';
+  const losesAll = 'slow-disk a 11,; slow-disk b 11,; pull b, 30000 ms; isolate b,; mend b,';
   const returns = 'slow-disk b 12,; write,; heal b c,; heal a b,; reload b';
   expectErrorsAtFirstRefusal(play('tiebreaker-io-error', `manager b; ${losesAll}; ${returns}`));
 });
 
 // The node with the lower id asks for the connect, and the other one votes.
-describe.each(['16000 ms', '16000 ms; write,'])('isolated for %s', (time) => {
+describe.each(['16000 ms', '16000 ms; wait, 30000 ms'])('isolated for %s', (time) => {
   test.each(['a', 'c'])(
     'the users of %s get errors once a peer answers, not after the longest wait',
     (host) => {

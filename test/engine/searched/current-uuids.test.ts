@@ -58,7 +58,7 @@ test.each([
 
 test('a diskless Secondary that kept a withdrawn UUID trusts all disks again once one of them is resynced', () => {
   const steps =
-    'luck 30350; load seed=139 writers=8 burst=6 later=2 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.3 overlaps=1 blocks=16 sectors=0 scatter=0.3 scattered=1; kill d; up d; busy, until completion 3; refuse-writes c, 2.3 ms; pull a; power-off b, 600 ms; up c, 3 ms; mend c,; isolate b';
+    'luck 30350; load seed=139 writers=8 burst=6 later=2 think=0 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.3 overlaps=1 blocks=16 sectors=0 scatter=0.3 scattered=1; kill d; up d; busy, until completion 3; refuse-writes c, 2.3 ms; pull a; power-off b, 600 ms; wait, 3 ms; mend c,; isolate b';
   expect(findingOn('three-disks-client', steps)).toBeUndefined();
 });
 
@@ -114,7 +114,7 @@ test.each(['power-off b', 'isolate b'])(
   'a lost sync target may have ended its resync, although the device has grown since (%s)',
   (fault) => {
     const steps =
-      'load burst=16 flushes=0.03; lag b a 240 data,; kill b; resize-clean a; up b, until disk-operation 25; power-off a, until change 1; up a, until disk-operation 2; power-off c,; power-off b, until disk-operation 6; up b, until change 1; wait, 2.3 ms; up c, until change 1; write,';
+      'load burst=16 flushes=0.03; lag b a 240 data,; kill b; resize-clean a; up b, until disk-operation 25; power-off a, until change 1; up a, until disk-operation 2; power-off c,; power-off b; up b, until change 1; wait, 2.3 ms; up c, until change 1; write,';
     expect(findingOn('three-disks-io-error', steps, fault)).toBeUndefined();
   },
 );

@@ -48,7 +48,7 @@ test('a sync source that fails every read is detached, so that its target turns 
 
 test('a write that waits for the activity log is not submitted after a forced demotion', () => {
   const steps =
-    'load writers=4; lag a b 79,; hold c a, 33 ms; kill c; up c; heal a c; slow-disk a 8.6,; pull b; resize a; mend b,; hold b a; heal a b,; lag a b 12,; slow-disk b 75,; wait, until c: -> Outdated; fail a';
+    'load writers=4; lag a b 79,; hold c a, 33 ms; kill c; up c; heal a c; slow-disk a 8.6,; pull b; resize a; mend b,; hold b a; heal a b,; lag a b 12,; slow-disk b 75,; wait; fail a';
   expect(findingOn('two-disks-client-both', steps)).toBeUndefined();
 });
 

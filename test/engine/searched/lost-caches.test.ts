@@ -29,7 +29,7 @@ test.each(['power-off', 'kill', 'pull'])(
 
 test('writes that a failed disk has lost get no peer ack, and cause no resyncs after its return', () => {
   const steps =
-    'load scatter=1; write,; refuse-writes c,; refuse-writes d; stop-service; mend c; mend d; invalidate c';
+    'load scatter=1; wait; refuse-writes c,; refuse-writes d; stop-service; mend c; mend d; invalidate c';
   const { finding, trace } = tracedOn('four-disks-io-error', steps);
   expect(finding).toBeUndefined();
   // One for each attach, and one for `invalidate`.
@@ -76,7 +76,7 @@ test.each([40, 57])(
   (slow) => {
     const world = `load seed=884 eager=1 flushes=0.03 reads=0.4 sectors=40; lag a b 43,; lag a c 69 data,; lag b c 6.7,; slow-disk b ${slow},`;
     const steps =
-      'isolate e; pull c; fail d, until change 9; power-off a; mend c,; slow-disk a 24,; wait, 960 ms; mend d,; up a, 830 ms; detach d';
+      'isolate e; pull c; fail d; power-off a; mend c,; slow-disk a 24,; wait, 960 ms; mend d,; up a, 830 ms; detach d';
     expect(findingOn('four-disks-client', world, steps)).toBeUndefined();
   },
 );

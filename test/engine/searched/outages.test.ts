@@ -18,7 +18,7 @@ test.each([
   [
     'a UUID that one node has withdrawn and another has taken is no unrelated data',
     'five-disks-io-error',
-    'load later=2 think=100 flushes=0.03 sectors=12 scatter=0.3; idle, until packet 4; wait, 2 ms; busy, until packet 1; wait, 0.033 ms; crash b,; crash a',
+    'load later=2 think=100 flushes=0.03 sectors=12 scatter=0.3; idle; wait, 2 ms; busy; crash b,; crash a',
     undefined,
   ],
   [

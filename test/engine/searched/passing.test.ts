@@ -1,5 +1,6 @@
 /** Histories in which the search once found a lost write, a hang, a false split brain or a need for an operator. */
-import { findingOn } from '../../simulation/on-layout';
+import { playManaged } from '../../../src/simulation/managed/play-managed';
+import { historyOn } from '../../simulation/on-layout';
 
 test.each([
   ['two-disks-client-both', 'lag b a 20,; hang b, until disk-operation 2; hang a; mend b,; mend a'],
@@ -1072,5 +1073,6 @@ test.each([
     'volumes 2; load writers=4 burst=16 later=6 think=100 flushes=0.03 reads=0.4 sectors=12; lag a c 0.47 data,; lag b d 0.59,; lag c a 1.9,; lag c d 1.9,; lag d b 0.13 control,; slow-votes a 91; isolate e, until disk-operation 1; fail c volume 1, until partial-write 2; mend c,; wait, until partial-write 1; wait, 0.033 ms; heal c e,; lag c e 1.8,; lag e c 0.18 control,; wait, until partial-write 1; wait, 0.12 ms; invalidate-remote a c, until partial-write 1; heal a e,; lag a e 0.13,; lag e a 0.41 data,; jitter e a 0.87,; write,; wait, until disk-operation 8; hold e a, until disk-operation 20; isolate a, until disk-operation 4; heal a e,; heal a d,; lag a d 0.37 control,; invalidate-remote d b; kill d; up e',
   ],
 ])('%s: %s', (layout, steps) => {
-  expect(findingOn(layout, steps)).toBeUndefined();
+  const history = historyOn(layout, steps);
+  expect(history.managed && playManaged(history.managed, history.steps).findings).toEqual([]);
 });

@@ -11,7 +11,7 @@ test('a blank disk that only one of its peers lets grow costs a resync, and brea
 
 test('a disk that fails before it has stored a larger size does not hold a new disk to the former one', () => {
   const steps =
-    'manager b; volumes 2; slow-disk a 10,; slow-disk b 17,; wait; reset c a, until disk-operation 14; write,; power-off b, until disk-operation 1; up b,; power-off b,; power-off c, until disk-operation 9; resize a,; wait; wait, until disk-operation 3; up c, until disk-operation 6; up b, until change 14; refuse-writes a, until change 2; replace c';
+    'manager b; volumes 2; slow-disk a 10,; slow-disk b 17,; wait; reset c a, until disk-operation 14; write,; power-off b, until disk-operation 1; up b,; power-off b,; power-off c, until disk-operation 9; resize a,; wait; wait; up c, until disk-operation 6; up b, until change 14; refuse-writes a, until change 2; maybe replace c';
   expect(findingOn('three-disks', steps)).toBeUndefined();
 });
 
@@ -24,7 +24,7 @@ test('a reconciliation begins before one of its nodes has the commit of a resize
 test.each([
   'hosts 3; primary a; lag b c 80 data,; resize b, 104 ms; write a 20; expect c block 20 write-1',
   'hosts 3; primary a; lag b c 80 data,; resize b, 104 ms; write a 20, 5 ms; cut b c; expect c block 20 write-1',
-  'hosts 4; diskless d; primary d; lag b c 80 data,; resize-clean b, 104 ms; read d 20,; read d 21,; read d 22; expect d unanswered 0',
+  'hosts 4; diskless d; quorum majority; primary d; lag b c 80 data,; resize-clean b, 104 ms; read d 20,; read d 21,; read d 22; expect d unanswered 0',
 ])('new storage is used before a node has the commit of the resize: %s', (history) => {
   expect(playHistory(parseHistory(history))).toBeUndefined();
 });
