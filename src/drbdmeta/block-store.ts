@@ -4,7 +4,8 @@
  */
 import fs from 'node:fs';
 import { alignedBuffer, isPageAligned } from './aligned-buffer';
-import { lockDiskNow } from '../control/channel/file-lock';
+import { lockUnlessNamed } from '../control/channel/file-lock';
+import { diskLockName } from '../control/channel/name-lock';
 import { errorCode } from '../control/program/system-error';
 import { dropCleanPagesNow, punchHoleNow, zeroBlocksNow } from '../system/file-calls-now';
 
@@ -100,7 +101,7 @@ class FileStore implements BlockStore {
   /** The lock ends with the descriptor. */
   beforeChange(): void {
     if (!this.toBeLocked) return;
-    const outcome = lockDiskNow(this.fd);
+    const outcome = lockUnlessNamed(this.fd, diskLockName(fs.fstatSync(this.fd)));
     if (outcome === 'held' || outcome === 'failed') throw new DiskInUse(`${this.path} is in use`);
     this.toBeLocked = false;
   }

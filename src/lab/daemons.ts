@@ -63,8 +63,7 @@ export function markOff(host: LabHost, isOff: boolean): void {
 }
 
 const PROGRAMS = /drbd(d|adm|setup|meta|-proxy)\b/;
-/** A lab of an earlier release has the second. */
-const SUPERVISOR = /udrbd-(supervisor|keeper)/;
+const SUPERVISOR = /udrbd-supervisor/;
 const ALL_PROGRAMS = new RegExp(`${PROGRAMS.source}|${SUPERVISOR.source}`);
 
 function isOurProgram(pid: number, names: RegExp): boolean {

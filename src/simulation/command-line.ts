@@ -1,5 +1,4 @@
 /** What `npm run simulate` and `npm run explore` have in common. */
-import v8 from 'node:v8';
 import { writeOutput } from '../control/program/write-output';
 import { BadStep } from './history/arguments';
 
@@ -25,8 +24,6 @@ export async function runCommand<T>(
   run: (command: T) => boolean | Promise<boolean>,
 ): Promise<void> {
   if (process.argv.includes('--help')) return print(usage);
-  // The engine has no hot spot. Node 20 needs minutes to compile it with inlining; Node 26 gains a tenth by it.
-  if (Number.parseInt(process.versions.node, 10) < 26) v8.setFlagsFromString('--no-turbo-inlining');
   let command: T | undefined;
   try {
     command = read();

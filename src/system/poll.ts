@@ -7,8 +7,6 @@ const poll = cFunction<[Int32Array, number, number]>('int poll(void *, unsigned 
 /** Blocks for `milliseconds` at most. */
 export const isReadable = (fd: number, milliseconds: number): boolean =>
   poll(Int32Array.of(fd, POLLIN), 1, milliseconds) > 0;
-export const becomesReadable = async (fd: number, milliseconds: number): Promise<boolean> =>
-  isReadable(fd, 0) || (await poll.onThread(Int32Array.of(fd, POLLIN), 1, milliseconds)) > 0;
 
 /** For a mount table in /proc: whether it has changed since the last call. A failure counts as a change. */
 export const hasChanged = (fd: number): boolean => poll(Int32Array.of(fd, POLLPRI), 1, 0) !== 0;

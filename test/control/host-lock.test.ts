@@ -7,6 +7,7 @@ import { buildSync } from 'esbuild';
 import { connectToDaemon } from '../../src/control/channel/client';
 import { lockNow, lockSoon } from '../../src/control/channel/file-lock';
 import { isServed } from '../../src/control/channel/host-lock';
+import { hostLockName, isNameLocked, takeNameLock } from '../../src/control/channel/name-lock';
 import { until } from '../until';
 import { withKoffi } from '../with-koffi';
 
@@ -80,24 +81,15 @@ const reason = (): Promise<string> =>
     (error: { kind: string }) => error.kind,
   );
 
-/** As a daemon of release 0.1.0 locks its run directory: listens on an abstract socket, and on nothing else. */
-async function formerLock(options: { pidFile: boolean }, ...command: readonly string[]): Promise<void> {
-  const { dev, ino, uid } = fs.statSync(directory);
-  const code = `require('net').createServer().listen('\\0udrbd/${uid}/${dev}/${ino}', () => console.log(process.pid))`;
-  const child = run(['-e', code], ...command);
-  const pid = await new Promise((resolve) => child.stdout?.once('data', resolve));
-  if (options.pidFile) fs.writeFileSync(path.join(directory, 'drbdd.pid'), String(pid));
-}
-
 describe('a run directory', () => {
   withNamespaces('has one daemon, though another one sees another network', async () => {
     expect(await start()).toBe('serves');
     expect(await start('unshare', '-n')).toBe('second');
   });
-  withNamespaces('is not kept by a user who has taken the name that former releases look for', async () => {
-    const nobody = ['setpriv', '--reuid=65534', '--regid=65534', '--clear-groups'];
-    await formerLock({ pidFile: false }, ...nobody);
+  it('is not kept by whoever has taken the name of its other lock', async () => {
+    const byName = await takeNameLock(hostLockName(fs.statSync(directory)));
     expect(await start()).toBe('serves');
+    await byName?.release();
   });
   it('is free as soon as its daemon was killed', async () => {
     expect(await start()).toBe('serves');
@@ -105,16 +97,6 @@ describe('a run directory', () => {
     process.kill(pid, 'SIGKILL');
     await until('the end of the daemon', () => !isServed(directory));
     expect(await start()).toBe('serves');
-  });
-  it('belongs to a running daemon of release 0.1.0', async () => {
-    await formerLock({ pidFile: false });
-    expect(isServed(directory)).toBe(true);
-    expect(await start()).toBe('second');
-  });
-  withNamespaces('belongs to one in another network, too', async () => {
-    await formerLock({ pidFile: true }, 'unshare', '-n');
-    expect(isServed(directory)).toBe(true);
-    expect(await start()).toBe('second');
   });
 });
 
@@ -142,6 +124,14 @@ describe('a daemon', () => {
 });
 
 describe('locks of files', () => {
+  it('have a stand-in for file systems without flock, which one process can hold', async () => {
+    const name = hostLockName(fs.statSync(directory));
+    const first = await takeNameLock(name);
+    expect([isNameLocked(name), isNameLocked(name.slice(0, -1))]).toEqual([true, false]);
+    expect(await takeNameLock(name)).toBeUndefined();
+    await first?.release();
+    expect(isNameLocked(name)).toBe(false);
+  });
   it('end with their holder, not with the programs that it has started', () => {
     const file = path.join(directory, 'disk');
     const fd = fs.openSync(file, 'w');

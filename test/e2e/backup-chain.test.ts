@@ -97,7 +97,7 @@ withQemu('growth is a change, and whatever may hide a write makes the next backu
   const eraseMarker = `dd if=/dev/zero of=${disk} bs=512 seek=$(($(stat -c %s ${disk}) / 512 - 5)) count=1 conv=notrunc`;
   await succeeds('beta', `drbdadm detach r0/0 && ${eraseMarker} && drbdadm attach r0/0`);
   await lab.until(...well);
-  await point('foreign', /full backup, because .* a kernel, an earlier release/);
+  await point('foreign', /full backup, because .* a kernel, udrbd 0\.1/);
   await succeeds('beta', 'rm -r "$UDRBD_RUN_DIR/lib/changes"');
   await point('lost', /full backup, because .* record of changes/);
   await lab.fill('alpha', 1, 3);

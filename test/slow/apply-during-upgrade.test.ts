@@ -1,6 +1,6 @@
-/** `apply` and `remove` while some nodes still have b190ca9c, typed on a node of either release. */
+/** `apply` and `remove` while some nodes still have 0.2.0, typed on a node of either version. */
 import fs from 'node:fs';
-import { buildRelease } from '../earlier-release';
+import { buildRelease, LAST_RELEASE } from '../earlier-release';
 import { type Machines } from '../udrbd/machines';
 import { machinesWithSsh, typed } from '../udrbd/over-ssh';
 
@@ -23,11 +23,9 @@ async function expectOn(hosts: string, shown: RegExp): Promise<void> {
 
 test('nodes are added, changed, grown and removed', async () => {
   machines = await machinesWithSsh();
-  // That release does not understand a noisy shell.
-  fs.writeFileSync(machines.file('quiet'), '');
   const earlier = machines.file('earlier');
   fs.mkdirSync(earlier);
-  await buildRelease('b190ca9c', earlier);
+  await buildRelease(LAST_RELEASE, earlier);
   for (const host of 'ac') fs.symlinkSync(`${earlier}/bin`, machines.file(`bin-${host}`));
 
   await machines.init('abc', '--size=16M');
@@ -35,28 +33,21 @@ test('nodes are added, changed, grown and removed', async () => {
   expect(await udrbd('b', 'apply r0')).toBe('There is nothing to change.\n');
   expect(await udrbd('a', 'apply r0')).toContain('There is nothing to change.');
 
-  expect(await change('b', '--option=max-buffers=8000')).toMatch(/Warning: a: it has an earlier release/);
+  await change('b', '--option=max-buffers=8000');
   await expectOn('abc', /max-buffers\s+8000/);
   await change('b', `--size=20M ${machines.node('d').join(' ')}`);
   await expectOn('abcd', /_peer_node_id 3|node-id\s+3/);
   for (const host of 'abcd') expect(fs.statSync(machines.disk(host)).size).toBe(20 << 20);
 
-  // The earlier release spreads a hand edit as it is.
-  const file = machines.file(installed('a'));
-  fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace('max-buffers 8000', 'max-buffers 9000'));
-  await udrbd('a', 'apply --yes r0');
-  await expectOn('abcd', /max-buffers\s+9000/);
-
   await change('b', '--remove=c');
   expect(await machines.must('c', 'drbdsetup', 'show')).not.toContain('r0');
-  await expect(change('b', '--tls')).rejects.toThrow(/on a cannot turn TLS on[^]*Nothing was changed/);
 
   await udrbd('b', 'remove --yes --delete-data r0');
   expect(
     [...'abd'].flatMap((host) => [machines.file(installed(host)), machines.disk(host)]).filter(fs.existsSync),
   ).toEqual([]);
 
-  // From the earlier release, with its own kind of file.
+  // With a file of 0.2.0.
   for (const name of ['r0.res', 'c.img']) fs.rmSync(machines.file(name));
   await machines.init('ab', '--size=16M');
   await udrbd('b', 'apply --yes r0.res');

@@ -199,12 +199,14 @@ test('a deleted disk and a cut-off file of a running node are named by apply and
   await machines.untilUpToDate('b', 2);
 }, 240_000);
 
-test('a node whose release has no apply is named with the upgrade, and nothing changes', async () => {
-  const answer = `echo "error: unknown command 'node'" >&2; exit 1`;
+test('a node with another format of messages is named with the upgrade, and nothing changes', async () => {
+  const answer = `echo '{"format":1,"error":"unknown format"}'`;
   await machines.init('ab', '--size=16M');
   fs.writeFileSync(machines.file('earlier'), `#!/bin/sh\n${answer}\n`, { mode: 0o755 });
   machines.settings = { UDRBD_REMOTE_UDRBD: './earlier' };
-  expect(await refusal('apply --yes r0.res')).toMatch(/b: it has an earlier release.*apt install/);
+  expect(await refusal('apply --yes r0.res')).toMatch(
+    /b: it has a version of udrbd that cannot.*apt install/,
+  );
   expect(['a', 'b', 'a.img'].filter(has)).toEqual([]);
 });
 

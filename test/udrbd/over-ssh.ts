@@ -3,8 +3,8 @@ import fs from 'node:fs';
 import { Machines } from './machines';
 
 /**
- * With a file HOST.off the host is off, and with HOST.cut the step that it names never arrives. Its shell is noisy,
- * unless there is a file `quiet`. A step that HOST.lost names seems to succeed, and does nothing.
+ * With a file HOST.off the host is off, and with HOST.cut the step that it names never arrives. Its shell is noisy.
+ * A step that HOST.lost names seems to succeed, and does nothing.
  * If the host x has a drbd.d, each host sees its own in that place: a file names one place for the certificates of all.
  */
 const SSH = `#!/bin/sh
@@ -14,7 +14,7 @@ const SSH = `#!/bin/sh
   request=$(cat)
   case $request in *'"step":"'$(cat "$2.cut" 2>/dev/null)'"'*) exit 255 ;; esac
   lost=$(cat "$2.lost" 2>/dev/null) && request=$(printf %s "$request" | sed "s/.step.:.$lost\\"/\\"step\\":\\"look\\"/")
-  [ -e quiet ] || printf '{"format":2}\\n\\033]0;title\\007'
+  printf '{"format":2}\\n\\033]0;title\\007'
   if [ -d x/drbd.d ]; then
     mkdir -p $2/drbd.d
     printf %s "$request" | unshare --mount sh -c "mount --bind $2/drbd.d x/drbd.d && exec $3"

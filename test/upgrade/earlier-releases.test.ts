@@ -1,4 +1,4 @@
-/** Upgrades from every earlier release, which is built from this clone's history. */
+/** A running 0.2.0 is upgraded, and what any version has stored is opened. Each is built from this clone's history. */
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -10,14 +10,14 @@ import { deviceSocket } from '../../src/lab/lab-host';
 import { RandomStream } from '../../src/simulation/world/random-stream';
 import { Cluster } from '../e2e/cluster';
 import { bin, DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
-import { buildRelease } from '../earlier-release';
+import { buildRelease, LAST_RELEASE } from '../earlier-release';
 import { RecordWriter } from '../soak/mounted/record-writer';
 import { until } from '../until';
 
 /** The first with backups: raw images, folders of them and raw streams. */
 const WITH_BACKUPS = 'b190ca9c';
-const RELOADABLE = ['80f28fd7', WITH_BACKUPS] as const;
-const RELEASES = ['a339d68', 'eb1cb5c', ...RELOADABLE];
+const WITHOUT_TRACKING = '80f28fd7';
+const RELEASES = ['a339d68', 'eb1cb5c', WITHOUT_TRACKING, WITH_BACKUPS, LAST_RELEASE];
 /** As a daemon of this build names itself in its log. */
 const PRESENT = fs.readFileSync(`${bin}/../dist/.built`, 'utf8');
 const IN_SYNC = 'lab wait --for replication=Established --for alpha.disk=UpToDate --for beta.disk=UpToDate';
@@ -84,12 +84,8 @@ async function play(lab: DeviceLab, steps: string, goesOn: () => Promise<void>):
 }
 
 /** With the resource file that the release's own `udrbd init` writes. */
-async function withThreeNodes(
-  release: string,
-  third: string,
-  use: (lab: DeviceLab) => Promise<void>,
-): Promise<void> {
-  const PROGRAMS = await programsOf(release);
+async function withThreeNodes(third: string, use: (lab: DeviceLab) => Promise<void>): Promise<void> {
+  const PROGRAMS = await programsOf(LAST_RELEASE);
   const nodes = `--node alpha=127.0.0.1 --node beta=127.0.0.2 ${third} gamma=127.0.0.3`;
   await inFolder(
     `rm -f r0.res; "$1/udrbd" init r0 ${nodes} --disk /r0.img --size 1G --output r0.res`,
@@ -99,16 +95,15 @@ async function withThreeNodes(
   await DeviceLab.run(`--config ${folder}/r0.res --size 64M`, use, { PROGRAMS, NEW: bin });
 }
 
-// 80f28fd7 refuses the reload of a diskless node that is in use.
 const LAYOUTS = [
   ['three disks', '--node', 'alpha', '+beta -gamma +alpha -gamma +gamma'],
   ['a tiebreaker', '--tiebreaker', 'alpha', '+alpha -beta -gamma +gamma -beta +beta'],
-  ['a diskless Primary', '--tiebreaker', 'gamma', '+alpha -beta +beta'],
+  ['a diskless Primary', '--tiebreaker', 'gamma', '+alpha -beta +gamma +beta'],
 ] as const;
 
-onMachine.each(RELOADABLE.flatMap((release) => LAYOUTS.map((layout) => [release, ...layout] as const)))(
-  '%s with %s is reloaded host by host under ext4: no request fails and no record is lost',
-  async (release, _, third, primary, steps) => {
+onMachine.each(LAYOUTS)(
+  '0.2.0 with %s is reloaded host by host under ext4: no request fails and no record is lost',
+  async (_, third, primary, steps) => {
     const use = async (lab: DeviceLab): Promise<void> => {
       await lab.sh(`mkfs.ext4 -q lab/${primary}/dev/drbd0 && mount lab/${primary}/dev/drbd0 mnt`);
       const writer = new RecordWriter(path.join(lab.folder, 'mnt/records'), RandomStream.fromSeed(1));
@@ -125,7 +120,7 @@ onMachine.each(RELOADABLE.flatMap((release) => LAYOUTS.map((layout) => [release,
       expect(await writer.lostRecords()).toEqual([]);
       await lab.sh('umount mnt');
     };
-    await withThreeNodes(release, third, use);
+    await withThreeNodes(third, use);
   },
 );
 
@@ -133,13 +128,13 @@ const MIXED = ['beta', 'gamma'].flatMap((host) =>
   ['idle', 'verifying'].map((state) => [host, state] as const),
 );
 
-onMachine.each(RELOADABLE.flatMap((release) => MIXED.map((mix) => [release, ...mix] as const)))(
-  '%s loses its Primary when only %s is upgraded: the %s disks keep a write that one of them missed',
-  async (release, upgraded, state) => {
+onMachine.each(MIXED)(
+  '0.2.0 loses its Primary when only %s is upgraded: the %s disks keep a write that one of them missed',
+  async (upgraded, state) => {
     const limit = (rate: string): string =>
       `for side in 'beta r0:gamma' 'gamma r0:beta'; do set -- $side
         on $1 drbdadm peer-device-options --c-plan-ahead=0 --resync-rate=${rate} $2/0 || exit; done`;
-    await withThreeNodes(release, '--node', async (lab) => {
+    await withThreeNodes('--node', async (lab) => {
       await play(lab, `+${upgraded}`, () => Promise.resolve());
       await lab.sh('on alpha drbdadm primary r0 && head -c 64k /dev/urandom > data');
       if (state === 'verifying') {
@@ -149,7 +144,7 @@ onMachine.each(RELOADABLE.flatMap((release) => MIXED.map((mix) => [release, ...m
       await lab.sh('lab cut alpha gamma && dd if=data of=$A bs=64k oflag=direct conv=fsync');
       await lab.sh('"$NEW/udrbd" lab power-off alpha');
       await lab.untilSays('on beta drbdadm status', /alpha connection:Connecting/);
-      // An earlier release may wait for the end of the verify.
+      // A node may wait for the end of the verify.
       await lab.sh(limit('100M'));
       await lab.untilSays('on gamma drbdadm primary r0 && echo promoted', /^promoted$/m);
       await lab.sh('cmp -n 64k data lab/gamma/dev/drbd0');
@@ -159,55 +154,60 @@ onMachine.each(RELOADABLE.flatMap((release) => MIXED.map((mix) => [release, ...m
   },
 );
 
-onMachine(`after ${RELOADABLE[0]} has had the disk, the next incremental backup is a full one`, async () => {
-  const backup = 'on beta "$NEW/udrbd" backup r0 chain --incremental';
-  const write = 'dd if=/dev/urandom of=$A bs=4k count=1 oflag=direct';
-  const use = async (lab: DeviceLab): Promise<void> => {
-    await lab.sh(`on alpha drbdadm primary r0 && on beta "$NEW/drbdd" --reload && ${IN_SYNC} && ${backup}`);
-    expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
-    // The earlier release's lab does not know the supervisor, which would start the daemon again.
-    await lab.sh(`"$NEW/udrbd" lab power-off beta && ${write} && lab start beta && ${IN_SYNC}`);
-    await play(lab, '+beta', () => Promise.resolve());
-    expect(await lab.sh(backup)).toMatch(/a full backup, because .* an earlier release/);
-  };
-  await DeviceLab.run('--size 16M', use, { PROGRAMS: await programsOf(RELOADABLE[0]), NEW: bin });
-});
+/** Stops the host's daemon, and starts that of `programs`. */
+const restart = (lab: DeviceLab, host: string, programs: string): Promise<string> =>
+  lab.sh(`set -e; on ${host} drbdadm down r0; pid=$(cat lab/${host}/run/drbdd.pid); kill $pid
+    while grep -qs '^State:.[^Z]' /proc/$pid/status; do sleep 0.1; done
+    on ${host} "${programs}/drbdadm" up r0; ${IN_SYNC}`);
 
 onMachine(
-  `the backups of ${WITH_BACKUPS} restore, and it restores the raw ones of this release`,
+  `after ${WITHOUT_TRACKING} has had the disk, the next incremental backup is a full one`,
   async () => {
+    const backup = 'on beta "$NEW/udrbd" backup r0 chain --incremental';
+    const write = 'dd if=/dev/urandom of=$A bs=4k count=1 oflag=direct';
     const use = async (lab: DeviceLab): Promise<void> => {
-      const sums = 'for minor in 0 1; do dd if=${A%0}$minor bs=1M iflag=direct status=none | md5sum; done';
-      const fill = (minor: number): string =>
-        `head -c 15M /dev/urandom | dd of=\${A%0}${minor} bs=1M conv=fsync`;
-      const takeAll = (program: string, name: string): Promise<string> =>
-        lab.sh(`set -e; mkdir ${name}; cd ${name}; take() { on beta ${program} backup "$@"; }
-          take r0 folder; for v in 0 1; do take r0/$v file$v; take r0/$v - > stream$v; take r0/$v --pipe -- dd of=piped$v; done`);
-      const restoresAll = async (program: string, name: string, expected: string): Promise<void> => {
-        const each = (script: string): string => `for v in 0 1; do ${script}; done`;
-        for (const restore of [
-          'put r0 folder',
-          each('put r0/$v file$v'),
-          each('cat stream$v | put r0/$v -'),
-          each('put r0/$v piped$v'),
-        ]) {
-          await lab.sh(`${fill(0)} && ${fill(1)}`);
-          await lab.untilSays('on alpha drbdsetup status --verbose', /^(?![^]*open:yes)[^]*open:no/);
-          await lab.sh(`set -e; cd ${name}; put() { on alpha ${program} restore --yes "$@"; }; ${restore}`);
-          expect(await lab.sh(sums)).toBe(expected);
-        }
-      };
-      await lab.sh(`on alpha drbdadm primary r0 && mkfs.ext4 -q $A && ${fill(1)}`);
-      const expected = await lab.sh(sums);
-      await takeAll('udrbd', 'former');
-      await play(lab, '+beta +alpha', () => Promise.resolve());
-      await restoresAll('"$NEW/udrbd"', 'former', expected);
-      await takeAll('"$NEW/udrbd"', 'present');
-      await restoresAll('udrbd', 'present', expected);
+      await lab.sh(`on alpha drbdadm primary r0 && ${backup}`);
+      expect(await lab.sh(`${write} && ${backup}`)).toContain('8 KiB changed');
+      await restart(lab, 'beta', await programsOf(WITHOUT_TRACKING));
+      await lab.sh(write);
+      await restart(lab, 'beta', bin);
+      expect(await lab.sh(backup)).toMatch(/a full backup, because .* udrbd 0\.1/);
     };
-    await DeviceLab.run('--volumes 2 --size 16M', use, {
-      PROGRAMS: await programsOf(WITH_BACKUPS),
-      NEW: bin,
-    });
+    await DeviceLab.run('--size 16M', use, { NEW: bin });
   },
 );
+
+onMachine.each([WITH_BACKUPS, LAST_RELEASE])('the backups of %s restore', async (release) => {
+  const use = async (lab: DeviceLab): Promise<void> => {
+    const sums = 'for minor in 0 1; do dd if=${A%0}$minor bs=1M iflag=direct status=none | md5sum; done';
+    const fill = (minor: number): string =>
+      `head -c 15M /dev/urandom | dd of=\${A%0}${minor} bs=1M conv=fsync`;
+    const takeAll = (program: string, name: string): Promise<string> =>
+      lab.sh(`set -e; mkdir ${name}; cd ${name}; take() { on beta ${program} backup "$@"; }
+          take r0 folder; for v in 0 1; do take r0/$v file$v; take r0/$v - > stream$v; take r0/$v --pipe -- dd of=piped$v; done`);
+    const restoresAll = async (program: string, name: string, expected: string): Promise<void> => {
+      const each = (script: string): string => `for v in 0 1; do ${script}; done`;
+      for (const restore of [
+        'put r0 folder',
+        each('put r0/$v file$v'),
+        each('cat stream$v | put r0/$v -'),
+        each('put r0/$v piped$v'),
+      ]) {
+        await lab.sh(`${fill(0)} && ${fill(1)}`);
+        await lab.untilSays('on alpha drbdsetup status --verbose', /^(?![^]*open:yes)[^]*open:no/);
+        await lab.sh(`set -e; cd ${name}; put() { on alpha ${program} restore --yes "$@"; }; ${restore}`);
+        expect(await lab.sh(sums)).toBe(expected);
+      }
+    };
+    await lab.sh(`on alpha drbdadm primary r0 && mkfs.ext4 -q $A && ${fill(1)}`);
+    const expected = await lab.sh(sums);
+    await takeAll('udrbd', 'former');
+    for (const host of ['beta', 'alpha']) await restart(lab, host, bin);
+    await lab.sh('on alpha "$NEW/drbdadm" primary r0');
+    await restoresAll('"$NEW/udrbd"', 'former', expected);
+  };
+  await DeviceLab.run('--volumes 2 --size 16M', use, {
+    PROGRAMS: await programsOf(release),
+    NEW: bin,
+  });
+});

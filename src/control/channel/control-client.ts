@@ -161,7 +161,7 @@ export class ControlClient {
     });
   }
 
-  /** What happened to a resource, oldest first. Throws as `request` does; a daemon of an older release refuses. */
+  /** What happened to a resource, oldest first. Throws as `request` does. */
   journal(resource: string, timeoutMs = 120_000): Promise<readonly JournalEntry[]> {
     return new Promise((resolve, reject) => {
       const onAnswer = (message: ServerMessage): void => {

@@ -1,7 +1,6 @@
 /** Locks of flock(2): seen in every namespace, and gone with the last descriptor of the opened file, however its process ends. */
-import fs from 'node:fs';
 import { cFunction } from '../../system/libc';
-import { formerDiskName, isHeldByDaemon } from './former-lock';
+import { isNameLocked } from './name-lock';
 
 export type LockOutcome =
   | 'locked'
@@ -34,9 +33,8 @@ export const shareLockNow = (fd: number): LockOutcome => outcomeOf(flock(fd, SHA
 export const lockSoon = async (fd: number): Promise<LockOutcome> =>
   outcomeOf(await flock.onThread(fd, EXCLUSIVE_NOW));
 
-/** As `lockNow` for a disk, which a daemon of release 0.1.0 would hold by a name alone (former-lock.ts). */
-export function lockDiskNow(fd: number): LockOutcome {
+/** As `lockNow`. Where the file system has no such locks, looks whether a daemon holds the name lock instead. */
+export function lockUnlessNamed(fd: number, name: string): LockOutcome {
   const outcome = lockNow(fd);
-  if (outcome === 'held' || outcome === 'failed') return outcome;
-  return isHeldByDaemon(formerDiskName(fs.fstatSync(fd))) ? 'held' : outcome;
+  return outcome === 'unsupported' && isNameLocked(name) ? 'held' : outcome;
 }

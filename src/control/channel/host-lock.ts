@@ -5,9 +5,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { ControlError } from './control-error';
-import { lockNow, lockSoon, type LockOutcome } from './file-lock';
-import { formerHostName, isHeldByDaemon, takeFormerLock } from './former-lock';
-import { runningPid } from './run-directory';
+import { lockSoon, type LockOutcome, lockUnlessNamed } from './file-lock';
+import { hostLockName, takeNameLock } from './name-lock';
 
 export interface HostLock {
   readonly fd: number;
@@ -36,9 +35,8 @@ export const noteEnd = (directory: string): void =>
 export async function takeHostLock(directory: string, inherited?: number): Promise<HostLock | undefined> {
   const fd = inherited ?? fs.openSync(directory, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
   const outcome = await lockPatiently(fd);
-  const former =
-    outcome === 'locked' || outcome === 'unsupported' ? await takeFormerHostLock(directory) : 'held';
-  if (former === 'held') {
+  const byName = outcome === 'unsupported' ? await takeNameLock(hostLockName(fs.fstatSync(fd))) : undefined;
+  if (outcome !== 'locked' && byName === undefined) {
     fs.closeSync(fd);
     if (outcome !== 'failed') return undefined;
     throw new ControlError('run-directory', `Cannot lock the run directory ${directory}: flock(2) failed`);
@@ -47,22 +45,10 @@ export async function takeHostLock(directory: string, inherited?: number): Promi
   return {
     fd,
     release: async () => {
-      await former?.release();
+      await byName?.release();
       fs.closeSync(fd);
     },
   };
-}
-
-function takeFormerHostLock(directory: string): ReturnType<typeof takeFormerLock> {
-  return isServedByFormer(directory)
-    ? Promise.resolve('held')
-    : takeFormerLock(formerHostName(fs.statSync(directory)));
-}
-
-/** By a daemon of release 0.1.0, perhaps in another network namespace. */
-function isServedByFormer(directory: string): boolean {
-  const pid = runningPid(directory);
-  return pid !== undefined && isHeldByDaemon(formerHostName(fs.statSync(directory)), pid);
 }
 
 /** Quick: whether somebody may serve a run directory in which nobody listens. */
@@ -74,9 +60,8 @@ export function isServed(directory: string): boolean {
   if (!mayBeServed(directory)) return false;
   const fd = fs.openSync(directory, fs.constants.O_RDONLY | fs.constants.O_DIRECTORY);
   try {
-    const outcome = lockNow(fd);
+    const outcome = lockUnlessNamed(fd, hostLockName(fs.fstatSync(fd)));
     if (outcome === 'held' || outcome === 'failed') return true;
-    if (isServedByFormer(directory) || isHeldByDaemon(formerHostName(fs.fstatSync(fd)))) return true;
     // No daemon can start before we release the lock: the next tool need not look again, which costs it milliseconds.
     try {
       if (outcome === 'locked') noteEnd(directory);

@@ -50,7 +50,7 @@ export interface Case extends ScrubRecords {
   readonly resource: ResourceSnapshot;
   /** Oldest first; empty where only the present state is known. */
   readonly events: readonly JournalEntry[];
-  /** Absent for a kernel module and for the daemon of an older release: then the log is read. */
+  /** Absent for a kernel module: then the log is read. */
   readonly facts?: ResourceFacts | undefined;
   readonly configured?: Configured | undefined;
   readonly openers?: readonly DeviceOpener[] | undefined;

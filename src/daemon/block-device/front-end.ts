@@ -38,8 +38,7 @@ export type KeptFrontEnd = {
   /** RUN-DIRECTORY/block/SESSION/minor-N */
   readonly file: string;
   readonly blockSize: number;
-  /** Missing in the records of a daemon without a supervisor. */
-  readonly readOnlyBy?: ReadOnlyBy;
+  readonly readOnlyBy: ReadOnlyBy;
 } & (
   | { readonly loop: number; readonly ublk?: undefined }
   | { readonly ublk: number; readonly size: number; readonly discardGranularity: number }

@@ -63,7 +63,7 @@ export class FuseBlockDevice implements FrontEnd {
   }
   async adopt(kept: KeptFrontEnd, fd: number): Promise<void> {
     if (kept.ublk !== undefined) throw new Error('a ublk device is no loop device');
-    const { loop, blockSize, readOnlyBy = 'daemon' } = kept;
+    const { loop, blockSize, readOnlyBy } = kept;
     this.flag.by = readOnlyBy;
     this.attached = loop;
     this.blockSize = blockSize;

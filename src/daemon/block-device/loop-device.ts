@@ -6,16 +6,7 @@ import { ioctl, ioctlSync } from '../../system/device-files';
 import { errorCode } from '../../control/program/system-error';
 import { checked } from '../../system/libc';
 import { blockIoctl } from '../../system/processor';
-import {
-  deviceIoctl,
-  devicePath,
-  majorOf,
-  minorOf,
-  pageSettings,
-  setReadOnly,
-  tune,
-  withOpen,
-} from './kernel-device';
+import { deviceIoctl, devicePath, pageSettings, setReadOnly, tune, withOpen } from './kernel-device';
 
 const BLOCKS = '/sys/block';
 
@@ -128,16 +119,6 @@ export function isLoopClaimed(loop: number, blockSize: number): Promise<boolean>
   });
 }
 
-/** The device (`MAJOR:MINOR`) that the file behind a loop device is on, '' if the kernel does not say. */
-export async function deviceBehind(loop: number): Promise<string> {
-  const info = Buffer.alloc(Info.BYTES);
-  try {
-    await command(loop, 'GET_STATUS64', info);
-  } catch {
-    return '';
-  }
-  return `${majorOf(info.readUInt32LE(0))}:${minorOf(info.readUInt32LE(0))}`;
-}
 /** The file behind a loop device; undefined if it has none. */
 export function loopFile(loop: number): string | undefined {
   try {

@@ -167,7 +167,7 @@ export class ServedDevice {
     const adopted = this.block.adopt(kept, fd).catch((error: unknown) => this.logError(error));
     this.step(() => adopted);
     this.watchNode();
-    const { use, readOnlyBy = 'nobody' } = kept;
+    const { use, readOnlyBy } = kept;
     if (readOnlyBy !== 'nobody' && use?.write !== true) this.block.flag.keepGuarding();
     if (use !== undefined) this.context.queue.input(() => this.requests.reopen(use));
     this.resized();

@@ -2,11 +2,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { errorMessage } from '../../control/program/system-error';
-import { mountsBelow, readMounts } from '../../system/mount-table';
+import { mountsBelow } from '../../system/mount-table';
 import { detachMount } from '../../system/mounts';
 import { DeviceNode } from './device-node';
 import { type KeptFrontEnd } from './front-end';
-import { detachLoop, deviceBehind, loopFile, loopsBelow } from './loop-device';
+import { detachLoop, loopFile, loopsBelow } from './loop-device';
 import { sessionName } from './session-name';
 import { removeUblk, ublksIn } from './ublk-device';
 
@@ -21,17 +21,6 @@ export const deviceFile = (runDirectory: string, minor: number): string =>
 
 const loopsIn = (directory: string): readonly number[] =>
   loopsBelow(directory).filter((loop) => path.dirname(loopFile(loop) ?? '') === directory);
-
-/**
- * Release 0.1.0 had its files in `directory` itself, as it is called in every container: only a loop device over what is
- * mounted here is ours.
- */
-async function formerLoops(directory: string): Promise<readonly number[]> {
-  const ours = readMounts().flatMap(({ point, device }) => (path.dirname(point) === directory ? device : []));
-  const found: number[] = [];
-  for (const loop of loopsIn(directory)) if (ours.includes(await deviceBehind(loop))) found.push(loop);
-  return found;
-}
 
 /** Collects what goes wrong, so that the rest is still removed. */
 class Removal {
@@ -70,7 +59,6 @@ export async function removeStaleDevices(
   const top = allSessions(runDirectory);
   const removal = new Removal(deviceDirectory);
   if (!fs.existsSync(top)) return [];
-  await removal.devices(top, minorsIn(top), await formerLoops(top));
   const keptNames = new Set(kept.map((file) => path.basename(file)));
   const sessions = sessionsIn(top).map((name) => path.join(top, name));
   for (const directory of sessions) {

@@ -119,7 +119,7 @@ export class SuspendAndFreeze {
   /** For a daemon that starts or is about to end. Nothing waits for it: suspended I/O may hold it up. */
   thawAll(): void {
     this.frozen.clear();
-    // The supervisor of an earlier release has frozen nothing, and refuses.
+    // The supervisor may have ended already.
     this.context.services.thaw().catch(() => undefined);
   }
   private thaw(volumes: readonly ServedDevice[]): Promise<void> {

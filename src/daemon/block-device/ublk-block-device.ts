@@ -198,7 +198,7 @@ export class UblkBlockDevice implements FrontEnd {
   }
   async adopt(kept: KeptFrontEnd, fd: number): Promise<void> {
     if (kept.ublk === undefined) throw new Error('a loop device is no ublk device');
-    const { ublk: id, size, blockSize, discardGranularity, readOnlyBy = 'daemon' } = kept;
+    const { ublk: id, size, blockSize, discardGranularity, readOnlyBy } = kept;
     this.id = id;
     this.limits = { size, blockSize, discardGranularity };
     this.flag.by = readOnlyBy;

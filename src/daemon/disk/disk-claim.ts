@@ -4,17 +4,16 @@
  */
 import type fs from 'node:fs';
 import { lockSoon } from '../../control/channel/file-lock';
-import { formerDiskName, takeFormerLock } from '../../control/channel/former-lock';
+import { diskLockName, takeNameLock } from '../../control/channel/name-lock';
 
 export interface DiskClaim {
   release(): void;
 }
 
-/** Undefined if another process holds the claim. Where a file system has no such locks only the former one is there. */
+/** Undefined if another process holds the claim. */
 export async function claimFile(fd: number, stat: fs.Stats): Promise<DiskClaim | undefined> {
   const outcome = await lockSoon(fd);
-  if (outcome === 'held' || outcome === 'failed') return undefined;
-  const former = await takeFormerLock(formerDiskName(stat)).catch(() => undefined);
-  if (former === 'held') return undefined;
-  return { release: () => void former?.release() };
+  if (outcome !== 'unsupported') return outcome === 'locked' ? { release: () => undefined } : undefined;
+  const byName = await takeNameLock(diskLockName(stat));
+  return byName && { release: () => void byName.release() };
 }

@@ -87,8 +87,7 @@ export async function afterLastUsers(devices: UsedDevices, parting: Parting): Pr
 /** It is tried again and again, and each reason for a failure is logged once. */
 function unmounter(services: Services, log: Parting['log']): (uses: readonly DeviceUse[]) => void {
   const logged = new Set<string>();
-  // The supervisor of an earlier release answers nothing.
-  const complain = (complaints: readonly string[] = []): void => {
+  const complain = (complaints: readonly string[]): void => {
     for (const complaint of complaints.filter((one) => !logged.has(one))) {
       logged.add(complaint);
       log.write('warning', `drbdd cannot unmount for the shutdown yet: ${complaint}`);

@@ -30,8 +30,6 @@ export interface Job {
 /** Undefined if the request begins no job of this kind. */
 export type JobKind = (first: JobRequest, line: JobLine<object>) => Job | undefined;
 
-/** Where a running scrub of an earlier release connects again. */
-const FORMER_NAME = 'scrub.sock';
 /** What a worker that has died or was reloaded leaves behind. */
 const STALE_SOCKET = /^(jobs|scrub|backup\d*)\.sock$/;
 
@@ -103,7 +101,6 @@ export class JobServer {
       for (const name of fs.readdirSync(directory))
         if (STALE_SOCKET.test(name)) fs.unlinkSync(path.join(directory, name));
       this.listener = listenPrivately(jobSocketPath(directory), accept);
-      fs.linkSync(jobSocketPath(directory), path.join(directory, FORMER_NAME));
     } catch (error) {
       log.write('error', `drbd: no backup or scrub can run: ${errorMessage(error)}`);
     }
@@ -123,7 +120,6 @@ export class JobServer {
   }
   close(): void {
     this.listener?.close();
-    fs.rmSync(path.join(this.context.directory, FORMER_NAME), { force: true });
     this.context.queue.input(() => {
       for (const connection of [...this.connections].reverse()) {
         connection.end('the daemon is stopping');

@@ -18,12 +18,11 @@ import { type HostRecord } from './records';
 
 const VARIABLE = 'UDRBD_INHERITANCE';
 
-/** The optional fields are missing in what a daemon without a supervisor leaves. */
 export interface Inheritance {
   readonly records: readonly HostRecord[];
   readonly exports: KeptExports;
   readonly control: KeptControl;
-  readonly disks?: readonly KeptDisk[];
+  readonly disks: readonly KeptDisk[];
   readonly supervisor?: number | undefined;
 }
 export interface Predecessor {
@@ -36,7 +35,7 @@ export interface Predecessor {
   readonly descriptors: readonly number[];
 }
 
-const descriptorsOf = ({ exports, control, disks = [], supervisor }: Inheritance): readonly number[] => [
+const descriptorsOf = ({ exports, control, disks, supervisor }: Inheritance): readonly number[] => [
   ...exports.blockDevices.map(({ fd }) => fd),
   ...exports.sockets.flatMap(({ listener, clients }) => [listener, ...clients.map(({ fd }) => fd)]),
   control.lock,

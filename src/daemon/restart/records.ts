@@ -24,11 +24,10 @@ import { type Remains } from './supervisor-link';
 /** Milliseconds by which the record of an unused resource may lag: a connect alone changes its state a dozen times. */
 const LAG = 500;
 
-/** The optional fields are missing in the records of a daemon without a supervisor. */
 export interface HostRecord extends ResourceRecord {
   /** The resources that it is stacked on. */
-  readonly below?: readonly string[];
-  readonly namespaces?: readonly KeptNamespace[];
+  readonly below: readonly string[];
+  readonly namespaces: readonly KeptNamespace[];
 }
 interface CrashRecord extends HostRecord {
   /** In which the resources were created. */
@@ -172,8 +171,7 @@ export class Records {
       whyNotResumable(record.snapshot) === undefined
         ? { ...record, order, blockDevices: devices }
         : { ...withoutUsers(record), order, blockDevices: [] };
-    const isOpen =
-      whole.blockDevices.some(({ use }) => use !== undefined) && (record.below ?? []).length === 0;
+    const isOpen = whole.blockDevices.some(({ use }) => use !== undefined) && record.below.length === 0;
     const needs = devices.flatMap(({ minor }) => [keptName(minor), bitmapName(minor)]);
     const all = isOpen ? [...needs, ...diskPathsOf(record).map(diskName)] : undefined;
     this.parts.supervisor.keepText(RESOURCE + name, JSON.stringify(whole), all);

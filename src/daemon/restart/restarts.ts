@@ -6,7 +6,6 @@ import { ControlError } from '../../control/channel/control-error';
 import { ErrorCode } from '../../control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { errorMessage } from '../../control/program/system-error';
-import { relieveKeeper } from './former-keeper';
 import { HandOver, reloadObstacle } from './hand-over';
 import { become, type Inheritance } from './inheritance';
 import { atMost, type Parts } from './parts';
@@ -65,22 +64,17 @@ export class Restarts {
 
   /** Resolves when commands are about to be taken. Resources may still be on their way back then. */
   async begin(): Promise<void> {
-    const { exports, control, supervisor, directory } = this.parts;
+    const { exports, control, supervisor } = this.parts;
     const { inheritance, isTrial } = this.settings;
     if (isTrial) return;
     const own = await supervisor.connect(inheritance?.supervisor);
-    const ofKeeper = await relieveKeeper(directory);
-    if (inheritance === undefined) {
-      const remains = ofKeeper ?? own;
-      return this.afterCrash(readRemains(remains, this.parts), remains.left);
-    }
-    for (const fd of [own, ofKeeper].flatMap((remains) => [...(remains?.descriptors.values() ?? [])]))
-      fs.closeSync(fd);
+    if (inheritance === undefined) return this.afterCrash(readRemains(own, this.parts), own.left);
+    for (const fd of own.descriptors.values()) fs.closeSync(fd);
     // Before any handler: the former release's supervisor would run it with its own Node, which may be too old.
     if (inheritance.supervisor !== undefined) supervisor.replaceSupervisor();
     exports.inherit(inheritance.exports);
     await exports.removeStale();
-    void this.afterReload({ disks: [], ...inheritance, bitmaps: new Map() }).then((problems) => {
+    void this.afterReload({ ...inheritance, bitmaps: new Map() }).then((problems) => {
       control.answerReload(
         problems.length === 0 ? { code: ErrorCode.NoError, infoTexts: [] } : refused(...problems),
       );

@@ -1,6 +1,5 @@
 /** Sets the resources of a former worker up again, lower ones before those that are stacked on them, and gives them back to their users. */
 import fs from 'node:fs';
-import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
 import { isOpen } from '../../engine/restart/resource-record';
 import { Resumption } from '../../engine/restart/resumption';
 import { atMost, inEngine, type Parts } from './parts';
@@ -30,26 +29,14 @@ export class Milestones<Value> {
 export const namesOf = (records: readonly HostRecord[]): string[] =>
   records.map(({ snapshot }) => snapshot.name);
 export const stackedOn = (name: string, records: readonly HostRecord[]): string[] =>
-  namesOf(records.filter(({ below = [] }) => below.includes(name)));
+  namesOf(records.filter(({ below }) => below.includes(name)));
 
 /** Milliseconds at most for which open resources, whose I/O waits, have the processor to themselves. */
 const HEAD_START = 500;
 
-/** Bytes that were in use. A daemon without a supervisor has not recorded them, but `drbdadm up` has. */
-function sizeInUse(
-  { volumes, snapshot }: HostRecord,
-  path: string,
-  runDirectory: string,
-): number | undefined {
-  if (volumes !== undefined)
-    return volumes.flatMap(({ disks }) => disks).find((disk) => disk.path === path)?.size;
-  const device = snapshot.devices.find(
-    ({ disk }) => disk?.backingDevice === path && disk.metaDevice === path,
-  );
-  const file = lastKnownDiskFile(runDirectory, device?.minor ?? -1);
-  const [size, known] = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').split(/[\t\n]/) : [];
-  return known === path ? Number(size) : undefined;
-}
+/** In bytes. */
+const sizeInUse = ({ volumes }: HostRecord, path: string): number | undefined =>
+  volumes.flatMap(({ disks }) => disks).find((disk) => disk.path === path)?.size;
 
 export class Restore {
   private readonly waiting = new Map<string, Resumption>();
@@ -75,10 +62,12 @@ export class Restore {
   }
   /** Undefined once the resource is back. */
   recordForCrash(resource: string): HostRecord | undefined {
-    return this.waiting.get(resource)?.recordForCrash;
+    const record = this.waiting.get(resource)?.recordForCrash;
+    const former = this.former.records.find(({ snapshot }) => snapshot.name === resource);
+    return record && former && { ...record, below: former.below, namespaces: former.namespaces };
   }
   whenAttached(): Promise<unknown> {
-    return this.attached.reached(namesOf(this.former.records.filter(({ below = [] }) => below.length === 0)));
+    return this.attached.reached(namesOf(this.former.records.filter(({ below }) => below.length === 0)));
   }
 
   /** After a crash, what a command has set up already is left alone. Where a reload was given up, some of it is still there. */
@@ -94,7 +83,7 @@ export class Restore {
       const refusals = await inEngine<readonly string[]>(this.parts, (done) =>
         this.waiting.get(name)?.createObjects(done),
       );
-      namespaces.inherit(record.namespaces ?? []);
+      namespaces.inherit(record.namespaces);
       if (!existing.has(name)) this.complain(name, refusals);
     }
     void this.attached.reached(namesOf(records)).then(forgetDisks);
@@ -110,24 +99,20 @@ export class Restore {
     );
   }
   private inheritDisks(): () => void {
-    const { disks, directory } = this.parts;
+    const { disks } = this.parts;
     const descriptors = new Map(this.former.disks.map(({ path, fd }) => [path, fd]));
     const forget = this.former.records.flatMap((record) =>
       diskPathsOf(record).map((path) => {
         const fd = descriptors.get(path);
         descriptors.delete(path);
-        return disks.inherit(
-          { path, fd },
-          sizeInUse(record, path, directory),
-          this.deadline - performance.now(),
-        );
+        return disks.inherit({ path, fd }, sizeInUse(record, path), this.deadline - performance.now());
       }),
     );
     for (const fd of descriptors.values()) if (fd !== undefined) fs.closeSync(fd);
     return () => forget.forEach((action) => action());
   }
 
-  private async bringBack({ snapshot, below = [] }: HostRecord, setsUp: boolean): Promise<void> {
+  private async bringBack({ snapshot, below }: HostRecord, setsUp: boolean): Promise<void> {
     const { parts, former } = this;
     const { name } = snapshot;
     const resumption = this.waiting.get(name);

@@ -8,10 +8,8 @@ const PATIENCE = 30_000;
 /** What only one daemon at a time can have. */
 const NOT_ON_TRIAL = ['NBD_LISTEN', 'METRICS', 'MODULE_PARAMETERS', 'DEBUG_DIRECTORY', 'KERNEL_LOG'];
 
-/** The daemons without a supervisor ask for the first format, and read no other. */
-const [FIRST_FORMAT, FORMAT] = ['drbdd reads format 1\n', 'drbdd reads format 2\n'];
 /** A daemon that is started with `--trial` prints this when it could serve, and ends. */
-export const TRIAL_ANSWER = FIRST_FORMAT + FORMAT;
+export const TRIAL_ANSWER = 'drbdd reads format 2\n';
 
 /** Resolves with the reason if `command` does not come up. */
 export async function whyItDoesNotStart(
@@ -26,9 +24,7 @@ export async function whyItDoesNotStart(
   const options = { env, cwd: '/', timeout: PATIENCE, killSignal: 'SIGKILL' } as const;
   const reason = await new Promise<string | undefined>((resolve) =>
     execFile(program, [...words, '--trial'], options, (error, output, complaint) => {
-      if (error === null && output.includes(FORMAT)) return resolve(undefined);
-      if (output.includes(FIRST_FORMAT))
-        return resolve('it is an older release. To go back to it, stop the daemon and start that one');
+      if (error === null && output.includes(TRIAL_ANSWER)) return resolve(undefined);
       const lines = complaint.trim().split('\n');
       const telling = lines.find((line) => /^\w*Error\b/.test(line)) ?? lines.at(-1);
       resolve(telling || (error?.message.trim() ?? "it cannot read this daemon's records"));

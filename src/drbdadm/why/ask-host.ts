@@ -101,7 +101,7 @@ export class HostQuestions {
     this.client?.close();
   }
 
-  /** A daemon of an older release ends the connection over a question that it does not know. */
+  /** A question that fails may end the connection, and the others are still worth asking. */
   private async ask<T>(question: (client: ControlClient) => Promise<T>): Promise<T | undefined> {
     if (this.client?.usable === false) this.client = await reach(this.host.env);
     try {

@@ -211,10 +211,10 @@ export function recordAfterLeaving<Record extends ResourceRecord>(
   record: Record,
 ): Record {
   const last = recordOf(resource);
-  const { volumes: recorded = [], votes = [] } = record;
+  const { volumes: recorded, votes = [] } = record;
   const volumes = recorded.map((volume, index) => ({
     ...volume,
-    exposedUuid: last.volumes?.[index]?.exposedUuid ?? volume.exposedUuid,
+    exposedUuid: last.volumes[index]?.exposedUuid ?? volume.exposedUuid,
   }));
   const kept = votes.filter((node) => !hasNode(resource.leftOut, node));
   return withVotes({ ...record, volumes }, kept, !hasGivenUpQuorum(resource));

@@ -57,7 +57,7 @@ function recallUuidOf(device: Device, record: ResourceRecord): void {
  */
 export function recallPrimaryPeers(resource: Resource, record: ResourceRecord): void {
   if (hadDoubtfulDisk(record)) return;
-  const primaries = resource.connections.filter(({ peerNodeId }) => record.primaries?.includes(peerNodeId));
+  const primaries = resource.connections.filter(({ peerNodeId }) => record.primaries.includes(peerNodeId));
   for (const connection of primaries) noteFormerConnection(connection, Role.Primary);
   if (primaries.every(({ options }) => options.protocol === 'C'))
     for (const device of resource.devices)

@@ -17,7 +17,7 @@ export interface DiskRecord {
 export interface VolumeRecord {
   readonly minor: number;
   readonly exposedUuid: Hex64;
-  /** The current UUID on stable storage; a newer one may still be being written. Missing in the records of earlier releases. */
+  /** The current UUID on stable storage; a newer one may still be being written. Absent without a disk. */
   readonly storedUuid?: Hex64;
   readonly disks: readonly DiskRecord[];
   /** Completed writes may be lost, and no flush has reported that yet. */
@@ -33,10 +33,9 @@ export interface ResourceRecord {
   readonly snapshot: ResourceSnapshot;
   /** Primary by command, not by an open. */
   readonly explicitPrimary: boolean;
-  /** Missing in the records of a daemon without a supervisor. */
-  readonly volumes?: readonly VolumeRecord[];
-  /** Node ids of the peers that are Primary, or were when they were lost. Also missing without a supervisor. */
-  readonly primaries?: readonly number[];
+  readonly volumes: readonly VolumeRecord[];
+  /** Node ids of the peers that are Primary, or were when they were lost. */
+  readonly primaries: readonly number[];
   /** Node ids of the peers for which this node, as a tiebreaker, keeps its vote. */
   readonly votes?: readonly number[];
   /** Of `Resource.leftDisks`, those that the snapshot does not account for. */
@@ -86,7 +85,7 @@ export const recordOf = (resource: Resource): ResourceRecord => ({
 });
 
 export const volumeOf = ({ volumes }: ResourceRecord, minor: number): VolumeRecord | undefined =>
-  volumes?.find((volume) => volume.minor === minor);
+  volumes.find((volume) => volume.minor === minor);
 
 /** A disk had failed, or was being attached again, so it may have lost its cache. */
 export const hadDoubtfulDisk = (record: ResourceRecord): boolean =>
@@ -133,17 +132,15 @@ export const withoutUsers = <Record extends ResourceRecord>(record: Record): Rec
   },
 });
 
-export const examinedDisks = ({ volumes = [] }: ResourceRecord): ReadonlySet<number> =>
+export const examinedDisks = ({ volumes }: ResourceRecord): ReadonlySet<number> =>
   new Set(volumes.filter(({ isExamined }) => isExamined).map(({ minor }) => minor));
 
 /** The record changed so that the disks of these minors are attached again, but not trusted: they may have lost their caches. */
 export const withFailedDisks = (record: ResourceRecord, minors: ReadonlySet<number>): ResourceRecord => ({
   ...record,
-  ...(record.volumes && {
-    volumes: record.volumes.map(({ hasAllWrites, ...volume }) =>
-      hasAllWrites && !minors.has(volume.minor) ? { ...volume, hasAllWrites } : volume,
-    ),
-  }),
+  volumes: record.volumes.map(({ hasAllWrites, ...volume }) =>
+    hasAllWrites && !minors.has(volume.minor) ? { ...volume, hasAllWrites } : volume,
+  ),
   snapshot: {
     ...record.snapshot,
     devices: record.snapshot.devices.map((device) =>

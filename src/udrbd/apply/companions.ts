@@ -43,8 +43,7 @@ function parsed(text: string | undefined): crypto.X509Certificate[] {
 function needsNewCertificates({ name }: Cluster, looks: readonly Look[]): boolean {
   const trusted = looks.map(({ authority }) => parsed(authority)).filter(({ length }) => length > 0);
   const isOfInit = trusted.flat().every(({ subject }) => subject === `O=udrbd\nCN=${name}`);
-  const isAccepted = ({ certificate, hidesCertificate }: Look): boolean =>
-    hidesCertificate === true ||
+  const isAccepted = ({ certificate }: Look): boolean =>
     trusted.every((authorities) =>
       authorities.some(({ publicKey }) => parsed(certificate)[0]?.verify(publicKey)),
     );

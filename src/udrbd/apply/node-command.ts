@@ -19,14 +19,7 @@ import { awaitPeers } from './await-peers';
 import { keepLock } from './cluster-lock';
 import { growDisk, growFileSystem, resize } from './grow';
 import { look } from './look';
-import {
-  FIRST_FORMAT,
-  FORMAT,
-  type NodeAnswer,
-  type NodeRequest,
-  type NodeStep,
-  UPGRADE,
-} from './node-messages';
+import { FORMAT, type NodeAnswer, type NodeRequest, type NodeStep, OTHER_VERSION } from './node-messages';
 import { survey } from './survey';
 import { connect, switchTls } from './switch-tls';
 
@@ -74,8 +67,6 @@ async function carryOut(request: NodeRequest, step: Step): Promise<Found | void>
     ...file,
     corosync,
     hasCluster,
-    // Such a run leaves a hand edit as it is, as `join` does.
-    isByHand: request.format === FIRST_FORMAT,
     file: `${cluster.name}.res`,
     companions: (suffix: string) => companions[suffix],
   };
@@ -102,32 +93,20 @@ async function carryOut(request: NodeRequest, step: Step): Promise<Found | void>
   return steps[step]();
 }
 
-/** That release takes no lock for its run, so each of its steps takes one. It has shown this node's survey as its plan. */
-async function serveFirstFormat(request: NodeRequest, step: Step): Promise<Found | void> {
-  const holder = "'udrbd apply' or 'udrbd remove' of an earlier release";
-  if (step !== 'await-peers') await lockChange(holder);
-  const found = await carryOut({ ...request, holder, mayDestroy: true }, step);
-  if (step !== 'survey' || found?.survey === undefined) return found;
-  const { authority } = look(clusterOfText(request.text ?? '', 'the file').cluster);
-  return { survey: { ...found.survey, authority } };
-}
-
 async function serve(): Promise<void> {
   // They say how to reach other nodes. Any UDRBD_ variable would keep this one from using systemd.
   for (const name of ['UDRBD_SSH', 'UDRBD_REMOTE_UDRBD', 'UDRBD_REMOTE_DRBDADM']) delete process.env[name];
   const request = JSON.parse(await wholeText(process.stdin)) as NodeRequest;
   const { format, id, node, step, holder = '' } = request;
   const answer = (found: Omit<NodeAnswer, 'format'> | void): void =>
-    say(1, JSON.stringify({ format: Math.min(format, FORMAT), id, ...found }));
+    say(1, JSON.stringify({ format: FORMAT, id, ...found }));
   try {
-    if (format !== FORMAT && format !== FIRST_FORMAT)
-      throw new SetupError(`it has an earlier release of udrbd. ${UPGRADE}`);
+    if (format !== FORMAT) throw new SetupError(OTHER_VERSION);
     if (id !== undefined) say(1, id);
     if (!sameHost(node, thisNodeName()))
       throw new SetupError(`the machine that answers is called ${thisNodeName()} ('uname -n')`);
     if (step === 'renew-lock') return answer(renewChange(holder));
-    if (step !== 'hold-lock')
-      return answer(await (format === FORMAT ? carryOut : serveFirstFormat)(request, step));
+    if (step !== 'hold-lock') return answer(await carryOut(request, step));
     const lock = await lockChange(holder);
     answer();
     await keepLock(lock);

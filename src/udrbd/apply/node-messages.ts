@@ -4,12 +4,9 @@ import { type Hold } from '../../control/pacemaker/cib';
 
 /** Changes when a release cannot work with the messages of another. */
 export const FORMAT = 2;
-/** Still spoken and answered, so that `apply` works during a rolling upgrade (earlier-release.ts). */
-export const FIRST_FORMAT = 1;
 
-export const UPGRADE =
-  "Upgrade udrbd on all nodes first, one by one ('apt install ./udrbd_*.deb'): the resources go on meanwhile. " +
-  "Until then, 'udrbd join FILE' on each node makes a change.";
+export const OTHER_VERSION =
+  "it has a version of udrbd that cannot work with this one. Upgrade udrbd on all nodes first, one by one ('apt install ./udrbd_*.deb').";
 
 export type NodeStep =
   | 'look'
@@ -72,7 +69,6 @@ export interface Look {
   /** In PEM: the authorities that it trusts, and its own certificate. */
   readonly authority?: string | undefined;
   readonly certificate?: string | undefined;
-  readonly hidesCertificate?: boolean;
   /** Its corosync.conf with the addresses that it is to have, if that cluster was made for this resource. */
   readonly corosync?: string | undefined;
 }
@@ -127,10 +123,6 @@ export interface Survey {
       }
     | undefined;
   readonly membership?: 'none' | 'ours' | 'other' | undefined;
-  /** The node knows only the first format. */
-  readonly isEarlier?: boolean;
-  /** In the first format: as in `Look`. */
-  readonly authority?: string | undefined;
 }
 
 export interface MountedFileSystem {
@@ -153,6 +145,4 @@ export interface NodeAnswer {
 export interface Outcome extends Omit<NodeAnswer, 'format'> {
   /** ssh failed: the machine is off, or does not let us in. */
   readonly isSilent?: boolean;
-  /** The node has done nothing, since it knows only the first format. */
-  readonly needsFirstFormat?: boolean;
 }

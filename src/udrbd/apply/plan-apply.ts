@@ -5,8 +5,7 @@ import { SetupError } from '../setup-error';
 import { roughSize } from '../sparse-files';
 import { type PlanLines, planText } from './ask-all';
 import { cutOff } from './check-edits';
-import { LIMITS_OF_EARLIER_RELEASE } from './earlier-release';
-import { type Change, type NodeStep, type Survey, UPGRADE } from './node-messages';
+import { type Change, type NodeStep, type Survey } from './node-messages';
 
 export interface PlannedStep {
   readonly node: string;
@@ -151,9 +150,6 @@ function checkMount({ cluster: { name, mount, manager }, members, primary }: Sit
 }
 
 function checkTls({ members, leavers }: Situation): void {
-  const earlier = members.filter(({ isEarlier }) => isEarlier);
-  if (earlier.length > 0 && members.some(switchesTls))
-    refuse(`the earlier release on ${listed(names(earlier))} cannot turn TLS on or off. ${UPGRADE}`);
   const isRebuilt = leavers.length > 0 || members.some(({ isMoved, changesDisk }) => isMoved || changesDisk);
   if (isRebuilt && members.some(switchesTls))
     refuse(
@@ -372,9 +368,6 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
     lines,
     warnings: [
       ...nodes.flatMap(({ name, warnings }) => warnings.map((text) => `${name}: ${text}`)),
-      ...nodes
-        .filter(({ isEarlier }) => isEarlier === true && lines.length > 0)
-        .map(({ name }) => `${name}: ${LIMITS_OF_EARLIER_RELEASE}`),
       ...(leader.ofManager?.warnings ?? []),
       ...grown.warnings,
     ],

@@ -9,15 +9,13 @@ import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { askEarlierRelease } from './earlier-release';
 import {
-  FIRST_FORMAT,
   FORMAT,
   type NodeAnswer,
   type NodeStep,
   type Outcome,
   type Request,
-  UPGRADE,
+  OTHER_VERSION,
 } from './node-messages';
 
 const SSH_FAILED = 255;
@@ -34,14 +32,14 @@ const LIMITS: Partial<Record<NodeStep, number>> = {
   ...{ 'switch-tls': 10, connect: 10, resize: 30, leave: 30, unmanage: 30 },
 };
 
-/** A login shell may have printed anything before it. The first format has no id, and a later release may refuse without one. */
-function answerIn(line: string, id: string, format: number): Outcome | undefined {
+/** A login shell may have printed anything before it. Another version may refuse without the id. */
+function answerIn(line: string, id: string): Outcome | undefined {
   const at = line.lastIndexOf('{"format":');
   try {
     const answer = at < 0 ? undefined : (JSON.parse(line.slice(at)) as NodeAnswer);
-    if (answer?.id === id || (format === FIRST_FORMAT && answer?.format === format)) return answer;
+    if (answer?.id === id) return answer;
     if (answer?.format === FORMAT || typeof answer?.error !== 'string') return undefined;
-    return answer.format === FIRST_FORMAT ? { needsFirstFormat: true } : answer;
+    return { error: OTHER_VERSION };
   } catch {
     return undefined;
   }
@@ -50,16 +48,11 @@ function answerIn(line: string, id: string, format: number): Outcome | undefined
 function withoutAnswer(code: number | null, complaint: string): Outcome {
   const said = complaint.trim().split('\n').slice(-3).join('\n').slice(-600) || `exit code ${code}`;
   if (code === SSH_FAILED) return { error: said, isSilent: true };
-  if (complaint.includes('unknown command'))
-    return { error: `it has an earlier release of udrbd. ${UPGRADE}` };
   return { error: code === 127 ? `install this release of udrbd there (${said})` : said };
 }
 
 /** What the step prints is shown behind the name of the node. The request has secrets, so it is no argument. */
-export function startStep(
-  request: Request,
-  format = FORMAT,
-): {
+export function startStep(request: Request): {
   readonly outcome: Promise<Outcome>;
   readonly end: () => void;
 } {
@@ -70,16 +63,16 @@ export function startStep(
     for (const stream of [child.stdout, child.stderr]) stream.destroy();
     child.kill();
   };
-  let [complaint, hasBegun] = ['', format === FIRST_FORMAT];
+  let [complaint, hasBegun] = ['', false];
   let timer: NodeJS.Timeout | undefined;
   child.stderr
     .setEncoding('utf8')
     .on('data', (more: string) => (complaint = (complaint + more).slice(-4000)));
   // One that does not read says why by its exit code.
-  child.stdin.on('error', () => undefined).end(JSON.stringify({ format, id, ...request }));
+  child.stdin.on('error', () => undefined).end(JSON.stringify({ format: FORMAT, id, ...request }));
   const outcome = new Promise<Outcome>((resolve) => {
     readline.createInterface({ input: child.stdout }).on('line', (line) => {
-      const answer = answerIn(line, id, format);
+      const answer = answerIn(line, id);
       if (answer !== undefined) resolve(answer);
       else if (hasBegun && line !== '') say(1, `${request.node}: ${line}`);
       hasBegun = answer === undefined && (hasBegun || line.endsWith(id));
@@ -96,18 +89,9 @@ export function startStep(
   return { outcome: outcome.finally(() => clearTimeout(timer)), end };
 }
 
-function ask(request: Request, format: number): Promise<Outcome> {
-  const { outcome, end } = startStep(request, format);
+export function askNode(request: Request): Promise<Outcome> {
+  const { outcome, end } = startStep(request);
   return outcome.finally(end);
-}
-
-const earlierNodes = new Set<string>();
-
-export async function askNode(request: Request): Promise<Outcome> {
-  const outcome = earlierNodes.has(request.node) ? undefined : await ask(request, FORMAT);
-  if (outcome !== undefined && outcome.needsFirstFormat !== true) return outcome;
-  earlierNodes.add(request.node);
-  return askEarlierRelease(request, (one) => ask(one, FIRST_FORMAT));
 }
 
 /** `command`: the one that the user has typed. */

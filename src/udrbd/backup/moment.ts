@@ -35,7 +35,7 @@ export class Moment {
     const { directory, devices } = subject;
     if (!trustedSocketExists(directory, jobSocketPath(directory)))
       throw new SetupError(
-        "the running daemon takes no backups: it is of an earlier release, or its socket was deleted. Run 'drbdd --reload'",
+        "the running daemon takes no backups: its socket was deleted. Run 'drbdd --reload'",
       );
     const volumes = devices.map(({ volume }) => volume);
     return new Moment(subject, await startScratch(directory, scratchFolder, volumes));

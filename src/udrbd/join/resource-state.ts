@@ -20,7 +20,7 @@ export interface PeerState {
   readonly outOfSync: number;
   /** KiB written here on its behalf. */
   readonly received: number;
-  /** Its current and youngest history UUID, while this disk is just created. A daemon of an earlier release tells none. */
+  /** Its current and youngest history UUID, while this disk is just created. */
   readonly uuids: readonly bigint[] | undefined;
 }
 

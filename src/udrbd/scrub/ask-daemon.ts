@@ -61,7 +61,7 @@ async function isServing(directory: string, resource: string): Promise<boolean> 
 export async function carryOut(directory: string, first: ScrubOrder, listener: Listener): Promise<void> {
   if (!trustedSocketExists(directory, jobSocketPath(directory)))
     throw new SetupError(
-      "the running daemon is of an earlier release, or its socket was deleted: run 'drbdd --reload'",
+      "the running daemon takes no scrubs, because its socket was deleted: run 'drbdd --reload'",
     );
   let order = first;
   let deadline: number | undefined;

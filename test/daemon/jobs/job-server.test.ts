@@ -2,12 +2,13 @@ import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { decodeJobRequest, decodeSupervisorMessage } from '../../../src/control/channel/job-codec';
+import { decodeSupervisorMessage } from '../../../src/control/channel/job-codec';
 import { connectJob } from '../../../src/control/channel/job-line';
 import { type JobContext, type JobKind, JobServer } from '../../../src/daemon/jobs/job-server';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
 
 const ORDER = {
+  type: 'scrub',
   resource: 'r0',
   volume: 0,
   ranges: [{ offset: 0, length: 4096 }],
@@ -38,7 +39,7 @@ test.each([
   JSON.stringify({ ...ORDER, ranges: [{ offset: 1, length: 4096 }] }),
   JSON.stringify({ ...ORDER, rate: 0 }),
 ])('the request %s is refused', async (request) => {
-  const socket = net.connect(path.join(directory, 'scrub.sock'));
+  const socket = net.connect(path.join(directory, 'jobs.sock'));
   socket.write(`${request}\n`);
   expect((await socket.toArray()).join('')).toMatch(
     /^{"type":"failed","reason":"the daemon does not understand/,
@@ -53,11 +54,6 @@ test('a payload arrives whole, whatever it holds', async () => {
     line.send({ type: 'result', id: 1 }, [bytes.subarray(0, 7), bytes.subarray(7)]);
   });
   expect(back.equals(bytes)).toBe(true);
-});
-
-test("the requests of an earlier release's scrub are understood", () => {
-  expect(decodeJobRequest(JSON.stringify(ORDER))).toEqual({ type: 'scrub', ...ORDER });
-  expect(decodeJobRequest('saved')).toEqual({ type: 'saved' });
 });
 
 test('the supervisor takes new fields, and no malformed message', () => {

@@ -16,7 +16,7 @@ import { blocksInRegions, WriteIntent } from './write-intent';
 const [SAVE_EVERY, STORE_PATIENCE, CLOSE_PATIENCE] = [300_000, 10_000, 2000];
 const BUSY = 'the record of changes is still busy with an earlier backup';
 const NO_MARKER =
-  'this disk does not track changes since then: a kernel, an earlier release or another tool has had it, or it is another disk';
+  'this disk does not track changes since then: a kernel, udrbd 0.1 or another tool has had it, or it is another disk';
 
 /** The attached disk. */
 export interface MarkerPlace {
