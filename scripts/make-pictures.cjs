@@ -1,5 +1,5 @@
 'use strict';
-// The README's pictures, from what the commands print in a lab: node scripts/make-pictures.cjs
+// The manual's pictures, from what the commands print in a lab: node scripts/make-pictures.cjs
 const { execFileSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');

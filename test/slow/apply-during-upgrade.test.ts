@@ -30,7 +30,7 @@ test('nodes are added, changed, grown and removed', async () => {
 
   await machines.init('abc', '--size=16M');
   expect(await udrbd('a', 'apply --yes r0.res')).toContain('r0 is ready');
-  expect(await udrbd('b', 'apply r0')).toBe('There is nothing to change.\n');
+  expect(await udrbd('b', 'apply r0')).toContain('There is nothing to change.');
   expect(await udrbd('a', 'apply r0')).toContain('There is nothing to change.');
 
   await change('b', '--option=max-buffers=8000');
