@@ -44,6 +44,7 @@ const may = {
     'drbdadm',
     'drbdsetup',
     'system',
+    'control/contract',
     'control/channel',
     'control/program',
     'daemon/block-device',

@@ -16,5 +16,10 @@ export async function causes({ hosts, configFile }: Lab): Promise<readonly strin
       load: () => loadConfig({ configFile: env.UDRBD_CONFIG, nodeName: name, inherit: true }),
     });
   });
-  return (await Promise.all(asked)).flat();
+  const said = (await Promise.all(asked)).flatMap((texts, index) =>
+    texts.map((text) => ({ text, host: running[index]?.name })),
+  );
+  return [...Map.groupBy(said, ({ text }) => text)].map(
+    ([text, all]) => `${all.map(({ host }) => host).join(', ')}: ${text}`,
+  );
 }

@@ -1,14 +1,21 @@
-/** Failures of the disks of a lab's host. */
-import path from 'node:path';
-import { changeDisk, type DiskFailure, readFailures } from '../daemon/lab-failures/failure-files';
-import { LabError } from './lab-error';
-import { disksOf, type LabHost } from './lab-host';
+/** Failures of the disks of a lab's host: those that the lab made, and those of the software under test. */
+import {
+  changeDisk,
+  type DiskFailure,
+  EVERY_DISK,
+  failureOfDisk,
+  forgetDisk,
+  readFailures,
+} from '../daemon/lab-failures/failure-files';
+import { type HostDisk } from './host-disks';
+import { type LabHost } from './lab-host';
 
 export const diskChanges = [
   'fail-reads',
   'fail-writes',
   'full',
   'slow',
+  'hang',
   'lie-about-flushes',
   'mend',
 ] as const;
@@ -24,6 +31,8 @@ function changed(before: DiskFailure, change: DiskChange, delay: number): DiskFa
       return { ...before, writes: 'full' };
     case 'slow':
       return { ...before, delay };
+    case 'hang':
+      return { ...before, hangs: true };
     case 'lie-about-flushes':
       return { ...before, flushes: 'lie' };
     case 'mend':
@@ -31,25 +40,17 @@ function changed(before: DiskFailure, change: DiskChange, delay: number): DiskFa
   }
 }
 
-/** `volume` is RESOURCE/VOLUME. */
-function isOfVolume(file: string, volume: string): boolean {
-  const name = path.basename(file).replace(/\.meta$/, '');
-  return name === `disk-${volume.replace('/', '-')}` || (name === 'disk' && volume === 'r0/0');
-}
-
-/** `delay` of a slow disk in milliseconds. */
+/** Without `disks`: all that the host has now or attaches later. `delay` of a slow disk in milliseconds. */
 export function changeDisks(
-  host: LabHost,
+  { runDirectory }: LabHost,
   change: DiskChange,
-  volume: string | undefined,
+  disks: readonly HostDisk[] | undefined,
   delay: number,
 ): void {
-  const files = disksOf(host).filter((file) => volume === undefined || isOfVolume(file, volume));
-  if (files.length === 0)
-    throw new LabError(
-      `${host.name} has no disk${volume === undefined ? '' : ` for ${volume}: write RESOURCE/VOLUME, such as r0/0`}.`,
-    );
-  const now = readFailures(host.runDirectory).disks;
-  for (const name of files.map((file) => path.basename(file)))
-    changeDisk(host.runDirectory, name, changed(now.get(name) ?? {}, change, delay));
+  const now = readFailures(runDirectory).disks;
+  for (const disk of disks ?? [{ file: EVERY_DISK }, ...now]) {
+    if (disks === undefined && change === 'mend') forgetDisk(runDirectory, disk.file);
+    else
+      changeDisk(runDirectory, { ...disk, failure: changed(failureOfDisk(now, disk.file), change, delay) });
+  }
 }

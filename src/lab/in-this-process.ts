@@ -1,11 +1,18 @@
 /** What drbdsetup and drbdadm do and say on a host, in this process: starting programs takes longer than most of what they do. */
+import { ControlError } from '../control/channel/control-error';
 import { STARTS_ONLY } from '../control/channel/start-daemon';
+import { type ResourceSnapshot } from '../control/contract/snapshot';
 import { runDrbdadm } from '../drbdadm/run';
 import { sharedConnections } from '../drbdsetup/connections';
+import { sortedForDisplay } from '../drbdsetup/display-order';
 import { runDrbdsetup } from '../drbdsetup/run';
+import { hostState } from './daemons';
 import { type Lab } from './lab';
 import { hostEnvironment, type LabHost, programDirectory } from './lab-host';
 import { type Answer, unlessEnding } from './run-on-host';
+
+/** Milliseconds. */
+const DUMP_PATIENCE = 120_000;
 
 type Streams = Record<'stdout' | 'stderr', (text: string) => void>;
 
@@ -23,6 +30,18 @@ export function askDaemon(lab: Lab, host: LabHost, ...words: readonly string[]):
   const env = hostEnvironment(host, lab.configFile);
   const io = { env, programName: 'drbdsetup', connections: sharedConnections(env) };
   return collected((streams) => runDrbdsetup(words, { ...io, ...streams }));
+}
+
+/** Undefined if the host cannot be asked: it is not up, or goes down in this moment. */
+export async function resourcesOn(lab: Lab, host: LabHost): Promise<readonly ResourceSnapshot[] | undefined> {
+  if (hostState(host) !== 'up') return undefined;
+  try {
+    const connection = await sharedConnections(hostEnvironment(host, lab.configFile)).connect(false);
+    return connection && sortedForDisplay(await connection.dump(undefined, DUMP_PATIENCE));
+  } catch (error) {
+    if (error instanceof ControlError) return undefined;
+    throw error;
+  }
 }
 
 /** One at a time: what they remember belongs to the process. */

@@ -1,6 +1,7 @@
 /** The drbd.conf of a lab. */
 import path from 'node:path';
 import { optionsInSection } from '../options/catalogue';
+import { checkConfigValue, describeProblem } from '../options/value';
 import { LabError } from './lab-error';
 import { type LabHost } from './lab-host';
 import { proxiedConnections } from './proxied-connections';
@@ -36,11 +37,16 @@ const diskFile = (directory: string, minor: number, volumes: number): string =>
 export function optionStatement(text: string): { readonly section: string; readonly statement: string } {
   const match = /^(?:([a-z]+)\.)?([a-z][a-z0-9-]*)=([^"\n]+)$/.exec(text);
   const [, wanted, name = '', value = ''] = match ?? [];
-  const section = SECTIONS.filter((one) => wanted === undefined || wanted === one).find((one) =>
-    optionsInSection(one).some((option) => option.name === name),
+  const [found] = SECTIONS.filter((one) => wanted === undefined || wanted === one).flatMap((section) =>
+    optionsInSection(section)
+      .filter((option) => option.name === name)
+      .map((option) => ({ section, option })),
   );
-  if (section === undefined)
+  if (found === undefined)
     throw new LabError(`'${text}' is not an option of drbd.conf: write for example quorum=majority.`);
+  const { section, option } = found;
+  const problem = checkConfigValue(option, value);
+  if (problem !== undefined) throw new LabError(`The value in '${text}' is ${describeProblem(problem)}`);
   return { section, statement: `${name} ${/^[\w.-]+$/.test(value) ? value : `"${value}"`};` };
 }
 function optionSections(options: readonly string[]): string {

@@ -33,6 +33,10 @@ export function programDirectory(): string {
   throw new Error('cannot find bin/drbdadm: install udrbd again');
 }
 
+/** `alpha=127.1.2.1 beta=127.1.2.2` */
+export const hostAddresses = (hosts: readonly LabHost[]): string =>
+  hosts.map(({ name, address }) => `${name}=${address}`).join(' ');
+
 export const disksOf = (host: LabHost): readonly string[] => host.disks ?? [host.disk];
 
 /** Makes the host's directory and its empty disks of `size` bytes each. */
@@ -52,6 +56,8 @@ function ownVariables(host: LabHost, configFile: string): Record<string, string>
   const { deviceDirectory, firstMinor = 0 } = host;
   return {
     UDRBD_LAB: path.dirname(host.directory),
+    UDRBD_HOST: host.name,
+    UDRBD_ADDRESS: host.address,
     UDRBD_DEVICE:
       deviceDirectory === undefined
         ? `nbd+unix:///?socket=${deviceSocket(host, firstMinor)}`

@@ -5,7 +5,7 @@ import { shellStatus, startProgram } from '../control/program/run-to-end';
 import { errorCode } from '../control/program/system-error';
 import { hostState } from './daemons';
 import { type Lab, LabError } from './lab';
-import { hostEnvironment, type LabHost } from './lab-host';
+import { hostAddresses, hostEnvironment, type LabHost } from './lab-host';
 
 /** As shells have them. */
 const NOT_FOUND = 127;
@@ -29,7 +29,7 @@ function mustBeUp(host: LabHost): void {
 /** Runs it with our own terminal; the result is its exit code, as a shell would show it. */
 export function runThere(lab: Lab, host: LabHost, words: readonly string[]): Promise<number> {
   mustBeUp(host);
-  const env = hostEnvironment(host, lab.configFile);
+  const env = { ...hostEnvironment(host, lab.configFile), UDRBD_HOSTS: hostAddresses(lab.hosts) };
   if (words.length > 0) return runProgram(words, env);
   return runProgram(shellOf(host), { ...env, PS1: `${host.name}:\\w\\$ ` });
 }

@@ -1,10 +1,19 @@
 /** What a lab looks like now: hosts, what DRBD says there, links, and the failures that are in force. */
 import path from 'node:path';
-import { type DiskFailure, type LinkFailure, readFailures } from '../daemon/lab-failures/failure-files';
-import { askDaemon } from './in-this-process';
+import { type ResourceSnapshot } from '../control/contract/snapshot';
+import {
+  type DiskFailure,
+  failureOfDisk,
+  type LinkFailure,
+  readFailures,
+} from '../daemon/lab-failures/failure-files';
+import { backingDeviceWord, blockedWords } from '../drbdsetup/state-words';
+import { renderStatusJson } from '../drbdsetup/status-json';
+import { resourcesOn } from './in-this-process';
 import { daemonOf, type HostState, hostState } from './daemons';
-import { type Lab, LabError } from './lab';
-import { disksOf, type LabHost } from './lab-host';
+import { type HostDisk, hostDisks } from './host-disks';
+import { type Lab } from './lab';
+import { type LabHost } from './lab-host';
 import { between, failureOf } from './links';
 import { durationText, rateText } from './quantities';
 
@@ -16,7 +25,7 @@ export interface HostStatus {
   readonly address: string;
   readonly state: HostState;
   readonly pid?: number;
-  readonly disks: readonly ({ readonly file: string } & DiskFailure)[];
+  readonly disks: readonly (HostDisk & DiskFailure)[];
   readonly resources: readonly Json[];
 }
 export interface LinkStatus extends LinkFailure {
@@ -31,14 +40,16 @@ export interface LabStatus {
   readonly links: readonly LinkStatus[];
 }
 
-async function resourcesOf(lab: Lab, host: LabHost): Promise<readonly Json[]> {
-  const { exitCode, stdout } = await askDaemon(lab, host, 'status', '--json', '--statistics');
-  // The host has gone down in this moment.
-  if (exitCode !== 0) return [];
-  const resources = JSON.parse(stdout) as Json;
-  if (!Array.isArray(resources))
-    throw new LabError(`${host.name}: drbdsetup status --json did not print a list of resources`);
-  return resources as readonly Json[];
+/** With the two fields that only the text of `drbdsetup status` has. */
+function resourceJson(resource: ResourceSnapshot): Json {
+  const text = renderStatusJson([resource], { dialect: 'current', paths: true });
+  const [json] = JSON.parse(text) as [{ readonly devices: readonly Record<string, Json>[] }];
+  const devices = resource.devices.map(({ info, statistics }, index) => ({
+    ...json.devices[index],
+    backing_dev: backingDeviceWord(info.backingDevice),
+    blocked: statistics === undefined ? 'no' : blockedWords(statistics),
+  }));
+  return { ...json, devices };
 }
 
 async function hostStatus(lab: Lab, host: LabHost): Promise<HostStatus> {
@@ -46,13 +57,14 @@ async function hostStatus(lab: Lab, host: LabHost): Promise<HostStatus> {
   const state = hostState(host);
   const pid = daemonOf(host);
   const failures = readFailures(runDirectory).disks;
+  const resources = (await resourcesOn(lab, host)) ?? [];
   return {
     name,
     address,
     state,
     ...(pid !== undefined && { pid }),
-    disks: disksOf(host).map((file) => ({ file, ...failures.get(path.basename(file)) })),
-    resources: state === 'up' ? await resourcesOf(lab, host) : [],
+    disks: hostDisks(host, resources).map((disk) => ({ ...disk, ...failureOfDisk(failures, disk.file) })),
+    resources: resources.map(resourceJson),
   };
 }
 
@@ -81,10 +93,18 @@ export function linkText({ from, to, link, delay, jitter, rate, loss }: LinkStat
   ];
   return `${from} -> ${to}: ${words.filter(Boolean).join(', ')}`;
 }
-export function diskText({ file, reads, writes, flushes, delay }: HostStatus['disks'][number]): string {
+export function diskText({
+  file,
+  reads,
+  writes,
+  flushes,
+  delay,
+  hangs,
+}: HostStatus['disks'][number]): string {
   const words = [
     reads && 'reads fail',
     writes && (writes === 'full' ? 'full' : 'writes fail'),
+    hangs && 'hangs',
     flushes && 'lies about flushes',
     delay !== undefined && `slow, ${durationText(delay)} each`,
   ].filter(Boolean);

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { whyNotOurs } from '../../bin/ownership.cjs';
+import { loadConfig } from '../config/load-config';
 import { removeWithMounts } from './remove-with-mounts';
 import { removeStaleDevices } from '../daemon/block-device/stale-devices';
 import { failureDirectory } from '../daemon/lab-failures/failure-files';
@@ -100,6 +101,7 @@ export function planHost(
     address,
     port: PORT,
     ...(disks && { disks }),
+    ...(shape?.resources === 0 && { configFile: path.join(home, 'drbd.conf') }),
     ...(blockDevices && { deviceDirectory: path.join(home, 'dev') }),
   };
 }
@@ -138,6 +140,15 @@ function prepareDirectory(directory: string): string | undefined {
   }
 }
 
+/** An empty host gets a drbd.conf as a distribution has it: the software under test puts its files into drbd.d. */
+export function writeOwnConfiguration({ configFile, directory }: LabHost, text?: string): void {
+  if (configFile === undefined) return;
+  if (text === undefined) fs.mkdirSync(path.join(directory, 'drbd.d'), { mode: 0o700 });
+  fs.writeFileSync(configFile, text ?? 'global { usage-count no; }\ninclude "drbd.d/*.res";\n', {
+    mode: 0o600,
+  });
+}
+
 /** Makes directories, disks and the configuration; starts nothing. */
 export async function createLab(plan: LabPlan): Promise<Lab> {
   const { directory, shape, size } = plan;
@@ -163,8 +174,7 @@ export async function createLab(plan: LabPlan): Promise<Lab> {
   fs.writeFileSync(lab.configFile, plan.configuration(hosts), { mode: 0o600 });
   for (const [index, host] of hosts.entries()) {
     createHostFiles(host, plan.size, plan.canFail);
-    if (host.configFile !== undefined)
-      fs.writeFileSync(host.configFile, own[index]?.configuration ?? '', { mode: 0o600 });
+    writeOwnConfiguration(host, own[index]?.configuration);
   }
   return lab;
 }
@@ -213,7 +223,14 @@ export async function undoneOnInterrupt<T>(work: () => Promise<T>, undo: () => P
 }
 
 /** The commands of drbdadm that bring a host up. `proxy-up` fails on a host that has no proxy. */
-export function startCommands({ configFile }: Lab, { name }: LabHost): readonly string[] {
+export function startCommands(
+  { configFile, shape }: Lab,
+  { name, configFile: own }: LabHost,
+): readonly string[] {
+  if (shape?.resources === 0) {
+    const { config } = loadConfig({ configFile: own, nodeName: name, inherit: true });
+    if (config.valid && config.resources.every(({ me }) => me === undefined)) return [];
+  }
   const text = fs.readFileSync(configFile, 'utf8').replace(/^\s*#.*/gm, '');
   const proxyHosts = [...text.matchAll(/\bproxy\s+on\s([^{]*)\{/g)].flatMap(([, names = '']) =>
     names.split(/[\s"]+/),

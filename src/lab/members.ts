@@ -2,8 +2,8 @@
 import { stopDaemons } from './daemons';
 import fs from 'node:fs';
 import { nextAddress } from './free-addresses';
-import { askDaemon, drbdadm } from './in-this-process';
-import { changeHosts, type Lab, LabError, planHost } from './lab';
+import { askDaemon, drbdadm, startDaemons } from './in-this-process';
+import { changeHosts, type Lab, LabError, planHost, writeOwnConfiguration } from './lab';
 import { createHostFiles, disksOf, type LabHost } from './lab-host';
 import { GROWS_TO } from './new-lab';
 import { beginHost } from './ready-cluster';
@@ -18,6 +18,8 @@ function mustBeGrown(lab: Lab): void {
 const running = (lab: Lab): readonly LabHost[] => lab.hosts.filter((host) => hostState(host) === 'up');
 
 async function adjust(lab: Lab): Promise<void> {
+  // The resources of an empty lab are the business of the software under test.
+  if (lab.shape?.resources === 0) return;
   for (const host of running(lab)) {
     const { exitCode, stderr } = await drbdadm(lab, host, 'adjust', 'all');
     if (exitCode !== 0)
@@ -47,9 +49,11 @@ export async function addHost(lab: Lab, name: string, isClient: boolean): Promis
   };
   const host = { ...planHost(plan, name, address), nodeId: nodeId ?? 0 };
   createHostFiles(host, plan.size, true);
+  writeOwnConfiguration(host);
   const numbered = lab.hosts.map((one, index) => ({ ...one, nodeId: one.nodeId ?? index }));
   const grown = changeHosts(lab, [...numbered, host]);
   await adjust({ ...grown, hosts: lab.hosts });
+  await startDaemons({ ...grown, hosts: [host] });
   await beginHost(grown, host, GROWS_TO - 1, drbdadm);
 }
 
@@ -73,9 +77,10 @@ async function removeProxyConnections(lab: Lab, peer: LabHost): Promise<void> {
 
 export async function removeHost(lab: Lab, host: LabHost): Promise<void> {
   mustBeGrown(lab);
-  if (lab.hosts.every((one) => one.name === host.name || disksOf(one).length === 0))
+  const isEmpty = lab.shape?.resources === 0;
+  if (lab.hosts.every((one) => one.name === host.name || (!isEmpty && disksOf(one).length === 0)))
     throw new LabError(
-      `${host.name} has the last disk, and cannot be removed: 'udrbd lab down' ends the lab.`,
+      `${host.name} ${isEmpty ? 'is the last host' : 'has the last disk'}, and cannot be removed: 'udrbd lab down' ends the lab.`,
     );
   await stopDaemons([host]);
   if (lab.shape?.proxy === true) await removeProxyConnections(lab, host);

@@ -40,6 +40,10 @@ function planOf(directory: string, wishes: Wishes): LabPlan {
     return { ...common, ...ownLabPlan(directory, wishes.config, (text) => say(1, text)) };
   if (hosts + clients > MOST_HOSTS) throw new LabError(`A lab has ${MOST_HOSTS} hosts at most.`);
   const slowSync = wishes.slowSync === undefined ? [] : ['c-plan-ahead=0', `resync-rate=${wishes.slowSync}`];
+  if (resources === 0 && (slowSync.length + wishes.option.length > 0 || wishes.proxy === true))
+    throw new LabError(
+      "--option, --slow-sync and --proxy apply to the lab's own resources, and --resources 0 makes none. Set them in your resource files.",
+    );
   const shape: LabShape = {
     resources,
     volumes,

@@ -33,6 +33,10 @@ export function chosenDirectory({ lab, dir }: LabChoice, env: NodeJS.ProcessEnv)
   return path.join(namedDirectory(env), name);
 }
 
+/** Undefined for the unnamed lab, and for one in a folder of the user's choice. */
+export const labName = (directory: string, env: NodeJS.ProcessEnv): string | undefined =>
+  path.dirname(directory) === namedDirectory(env) ? path.basename(directory) : undefined;
+
 /** How messages call the lab in that folder. */
 export function labTitle(directory: string, env: NodeJS.ProcessEnv): string {
   if (directory === defaultDirectory(env)) return 'the lab';

@@ -8,9 +8,9 @@ export interface Member {
   /** Names of those it is to be connected to. */
   readonly peers: readonly string[];
 }
-type JsonObject = Exclude<Json, string | number | boolean | null | readonly Json[]>;
+export type JsonObject = Exclude<Json, string | number | boolean | null | readonly Json[]>;
 
-const isList = (json: Json | undefined): json is readonly Json[] => Array.isArray(json);
+export const isList = (json: Json | undefined): json is readonly Json[] => Array.isArray(json);
 export const isObject = (json: Json): json is JsonObject =>
   typeof json === 'object' && json !== null && !isList(json);
 const objectsIn = (json: Json | undefined): readonly JsonObject[] =>

@@ -5,7 +5,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { Recorder } from './artifacts';
 import { destroyLab, type Lab, LabError } from './lab';
-import { hostEnvironment, programDirectory } from './lab-host';
+import { hostAddresses, hostEnvironment, programDirectory } from './lab-host';
 import { runProgram } from './lab-shell';
 import { newLab, type Wishes } from './new-lab';
 
@@ -74,5 +74,5 @@ function environment(lab: Lab): NodeJS.ProcessEnv {
   const [first] = lab.hosts;
   if (first === undefined) throw new LabError('This lab has no hosts.');
   const { UDRBD_LAB, PATH } = hostEnvironment(first, lab.configFile);
-  return { ...process.env, UDRBD_LAB, PATH };
+  return { ...process.env, UDRBD_LAB, UDRBD_HOSTS: hostAddresses(lab.hosts), PATH };
 }

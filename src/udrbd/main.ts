@@ -14,6 +14,7 @@ import { nodeCommand } from './apply/node-command';
 import { backupCommand } from './backup/backup-command';
 import { restoreCommand } from './backup/restore/restore-command';
 import { scratchCommand } from './backup/scratch-process';
+import { completeCommand } from './completion';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
 import { removeCommand } from './remove/remove-command';
@@ -83,7 +84,7 @@ function describe(): Command {
     .action(report);
   program.addCommand(labCommand());
   program.addCommand(rehearseCommand());
-  return program;
+  return program.addCommand(completeCommand(program), { hidden: true });
 }
 
 /** Only a fault of udrbd itself is worth a stack. */

@@ -2,6 +2,7 @@
  * The failures that a lab asks of one of its daemons: small files in the folder `failures` of the run directory, one for
  * each peer and each disk. `udrbd lab` makes the folder; a daemon that finds none has none of this.
  */
+import { hash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 
@@ -30,12 +31,27 @@ export interface DiskFailure {
   readonly delay?: number;
   /** Flushes succeed and do nothing. */
   readonly flushes?: 'lie';
+  /** No operation ends until the disk is mended. */
+  readonly hangs?: true;
+}
+/** Stands for each disk of the host that has no record of its own. */
+export const EVERY_DISK = '*';
+export interface DiskRecord {
+  /** The real path of the disk, or `EVERY_DISK`. */
+  readonly file: string;
+  /** RESOURCE/VOLUME, by which the user can still name a disk that DRBD has detached. */
+  readonly volume?: string;
+  readonly failure: DiskFailure;
 }
 export interface Failures {
   /** By address. */
   readonly peers: ReadonlyMap<string, PeerFailure>;
-  /** By the name of the file. */
-  readonly disks: ReadonlyMap<string, DiskFailure>;
+  readonly disks: readonly DiskRecord[];
+}
+
+export function failureOfDisk(records: readonly DiskRecord[], file: string): DiskFailure {
+  const recordOf = (name: string): DiskRecord | undefined => records.find((one) => one.file === name);
+  return (recordOf(file) ?? recordOf(EVERY_DISK))?.failure ?? {};
 }
 
 export const failureDirectory = (runDirectory: string): string => path.join(runDirectory, 'failures');
@@ -50,7 +66,7 @@ const END = '.json';
 
 const isObject = (value: unknown): value is object => typeof value === 'object' && value !== null;
 
-/** Each type has optional fields only, and `udrbd lab` alone writes these files. */
+/** `udrbd lab` alone writes these files. */
 function readAll<T extends object>(
   directory: string,
   prefix: string,
@@ -73,7 +89,7 @@ export function readFailures(runDirectory: string): Failures {
   const directory = failureDirectory(runDirectory);
   return {
     peers: readAll(directory, PEER, (value): value is PeerFailure => isObject(value)),
-    disks: readAll(directory, DISK, (value): value is DiskFailure => isObject(value)),
+    disks: [...readAll(directory, DISK, (value): value is DiskRecord => isObject(value)).values()],
   };
 }
 
@@ -90,6 +106,11 @@ function change(file: string, failure: object): void {
 export function changePeer(runDirectory: string, address: string, failure: PeerFailure): void {
   change(path.join(failureDirectory(runDirectory), `${PEER}${address}${END}`), failure);
 }
-export function changeDisk(runDirectory: string, name: string, failure: DiskFailure): void {
-  change(path.join(failureDirectory(runDirectory), `${DISK}${name}${END}`), failure);
+const diskFile = (runDirectory: string, file: string): string =>
+  path.join(failureDirectory(runDirectory), `${DISK}${hash('sha256', file)}${END}`);
+export function changeDisk(runDirectory: string, record: DiskRecord): void {
+  change(diskFile(runDirectory, record.file), record);
+}
+export function forgetDisk(runDirectory: string, file: string): void {
+  change(diskFile(runDirectory, file), {});
 }

@@ -1,6 +1,5 @@
-/** The disks of a lab's daemon: they fail, fill up, become slow and lie when told to, and lose with their power what was not flushed. */
+/** The disks of a lab's daemon: they fail, fill up, become slow, hang and lie when told to, and lose with their power what was not flushed. */
 import fs from 'node:fs';
-import path from 'node:path';
 import {
   type Disk,
   type DiskOpenWaiter,
@@ -11,7 +10,7 @@ import {
 } from '../../engine/ports';
 import { DiskInFront } from '../disk/disk-in-front';
 import { type InputQueue } from '../network/input-queue';
-import { type DiskFailure, type Failures } from './failure-files';
+import { type DiskFailure, failureOfDisk, type Failures } from './failure-files';
 import { UnflushedWrites } from './unflushed-writes';
 
 /** A discard of more than this counts as flushed at once: nobody wants to keep what was there. */
@@ -22,6 +21,8 @@ interface LabFile {
   readonly unflushed: UnflushedWrites;
   failure: DiskFailure;
   users: number;
+  /** Operations that wait for a hanging disk to be mended. */
+  readonly held: (() => void)[];
 }
 
 /** The power of all disks of the host. */
@@ -62,13 +63,14 @@ class LabDisk extends DiskInFront {
   ) {
     super(disk);
   }
-  /** Fails, or does it now or when a slow disk would have done it. */
-  private attempt(error: ErrnoCode, waiter: DiskWaiter, work: (waiter: DiskWaiter) => void): void {
-    const { delay = 0 } = this.file.failure;
+  /** Fails, or does it now or when a slow or hanging disk would have done it. */
+  private attempt(kind: 'reads' | 'writes', waiter: DiskWaiter, work: (waiter: DiskWaiter) => void): void {
+    const { delay = 0, hangs, [kind]: failure } = this.file.failure;
+    if (hangs) return void this.file.held.push(() => this.attempt(kind, waiter, work));
     const act = (): void => {
       if (!this.power.isOn || this.isAbandoned) return;
-      if (error === 0) work(this.power.during(waiter));
-      else this.queue.later(() => waiter.onDiskDone(error));
+      if (failure === undefined) work(this.power.during(waiter));
+      else this.queue.later(() => waiter.onDiskDone(failure === 'full' ? Errno.ENOSPC : Errno.EIO));
     };
     if (delay > 0) this.queue.after(delay, { onTimer: act });
     else act();
@@ -83,17 +85,12 @@ class LabDisk extends DiskInFront {
       () => (this.isAbandoned ? waiter.onDiskDone(Errno.EIO) : work()),
     );
   }
-  private get writeError(): ErrnoCode {
-    const { writes } = this.file.failure;
-    return writes === undefined ? 0 : writes === 'full' ? Errno.ENOSPC : Errno.EIO;
-  }
   override read(offset: number, into: Uint8Array, waiter: DiskWaiter): void {
-    const error = this.file.failure.reads === undefined ? 0 : Errno.EIO;
-    this.attempt(error, waiter, (done) => super.read(offset, into, done));
+    this.attempt('reads', waiter, (done) => super.read(offset, into, done));
   }
   override write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
     const { unflushed, failure } = this.file;
-    this.attempt(this.writeError, waiter, (done) => {
+    this.attempt('writes', waiter, (done) => {
       const onDiskDone = (error: ErrnoCode): void => {
         if (error === 0 && failure.flushes !== 'lie') unflushed.reached(offset, from);
         done.onDiskDone(error);
@@ -105,7 +102,7 @@ class LabDisk extends DiskInFront {
   }
   /** What this machine would lose with its own power does not matter to a lab. */
   override flush(waiter: DiskWaiter): void {
-    this.attempt(this.writeError, waiter, (done) => {
+    this.attempt('writes', waiter, (done) => {
       if (this.file.failure.flushes !== 'lie') this.file.unflushed.flushed();
       this.queue.later(() => done.onDiskDone(0));
     });
@@ -122,7 +119,7 @@ class LabDisk extends DiskInFront {
     waiter: DiskWaiter,
     work: (waiter: DiskWaiter) => void,
   ): void {
-    this.attempt(this.writeError, waiter, (done) => {
+    this.attempt('writes', waiter, (done) => {
       if (length <= LARGE) return this.change(offset, length, done, () => work(done));
       work({
         onDiskDone: (error) => {
@@ -144,37 +141,34 @@ class LabDisk extends DiskInFront {
 
 export class LabDisks implements Disks {
   private readonly files = new Map<string, LabFile>();
-  private failures: Failures['disks'] = new Map();
+  private failures: Failures['disks'] = [];
   private readonly power = new Power();
 
-  /** Only what lies below `directory` is a disk of the lab. */
   constructor(
     private readonly inner: Disks,
-    private readonly directory: string,
     private readonly queue: InputQueue,
   ) {}
 
   change({ disks }: Failures): void {
     this.failures = disks;
-    for (const [file, state] of this.files) state.failure = disks.get(path.basename(file)) ?? {};
+    for (const [file, state] of this.files) {
+      state.failure = failureOfDisk(disks, file);
+      for (const operation of state.held.splice(0)) operation();
+    }
   }
   open(name: string, claim: string, waiter: DiskOpenWaiter): void {
     this.inner.open(name, claim, {
       onDiskOpened: (disk) =>
-        void this.labFileOf(disk).then((file) =>
-          this.queue.later(() => waiter.onDiskOpened(file === undefined ? disk : this.inLab(disk, file))),
-        ),
+        void fs.promises
+          .realpath(disk.path)
+          .catch(() => disk.path)
+          .then((file) => this.queue.later(() => waiter.onDiskOpened(this.inLab(disk, file)))),
       onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
     });
   }
-  private async labFileOf(disk: Disk): Promise<string | undefined> {
-    const file = await fs.promises.realpath(disk.path).catch(() => '');
-    if (path.dirname(file) !== this.directory) return undefined;
-    return (await fs.promises.stat(file).catch(() => undefined))?.isFile() ? file : undefined;
-  }
   private inLab(disk: Disk, file: string): Disk {
-    const failure = this.failures.get(path.basename(file)) ?? {};
-    const state = this.files.get(file) ?? { unflushed: new UnflushedWrites(), failure, users: 0 };
+    const failure = failureOfDisk(this.failures, file);
+    const state = this.files.get(file) ?? { unflushed: new UnflushedWrites(), failure, users: 0, held: [] };
     this.files.set(file, state);
     state.users++;
     return new LabDisk(disk, state, this.queue, this.power, () => {

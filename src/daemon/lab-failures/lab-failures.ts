@@ -1,10 +1,9 @@
 /**
- * Failures by command, for the daemon of a lab's host. They reach only what is the lab's: files beside the run directory,
+ * Failures by command, for the daemon of a lab's host. They reach every disk that this daemon attaches, whoever made it,
  * and peers in 127.0.0.0/8. A daemon in whose run directory a lab has made no folder for them has none of this.
  */
 import fs from 'node:fs';
 import net from 'node:net';
-import path from 'node:path';
 import { type Disks, type Network } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
 import { failureDirectory, failureSocket, readFailures } from './failure-files';
@@ -25,7 +24,7 @@ export class LabFailures {
     return fs.existsSync(failureDirectory(runDirectory)) ? new LabFailures(runDirectory, queue) : undefined;
   }
   wrapDisks(disks: Disks): Disks {
-    this.disks = new LabDisks(disks, path.dirname(fs.realpathSync(this.runDirectory)), this.queue);
+    this.disks = new LabDisks(disks, this.queue);
     this.look();
     return this.disks;
   }

@@ -12,7 +12,7 @@ export async function causesOn(host: LocalHost): Promise<readonly string[]> {
       const titles = diagnoseHost(state).flatMap(({ weight, title }) =>
         weight > Weight.Note ? [title] : [],
       );
-      return titles.length === 0 ? [] : [`${host.name}: ${state.name}: ${titles.join('; ')}`];
+      return titles.length === 0 ? [] : [`${state.name}: ${titles.join('; ')}`];
     });
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;

@@ -1,7 +1,11 @@
 /** Commands that inject failures, and repair them. */
-import { type Command } from 'commander';
+import fs from 'node:fs';
+import path from 'node:path';
+import { Argument, type Command, Option } from 'commander';
 import { type Lab, LabError } from '../lab';
 import { changeDisks, type DiskChange, diskChanges } from '../disk-failures';
+import { type HostDisk, hostDisks, realFile } from '../host-disks';
+import { resourcesOn } from '../in-this-process';
 import { between, type Change, changeDirection, cut, type Direction, heal, slow } from '../links';
 import { type LabHost } from '../lab-host';
 import { type LabChoice } from '../places';
@@ -12,7 +16,24 @@ import { chosenLab, hostOf, hostsOf, valueOf, withChoice } from './choice';
 
 const duration = valueOf(parseDuration, 'a time such as 50ms or 2s.');
 
+/** Links are known by their addresses: a resource that uses others would go on unharmed, and its test would pass. */
+async function mustUseLinks(lab: Lab, directions: readonly Direction[]): Promise<void> {
+  // The lab has given the addresses to proxies and stacked resources itself.
+  if (lab.shape === undefined || lab.shape.proxy === true) return;
+  for (const [from, ends] of Map.groupBy(directions, (one) => one.from))
+    for (const { name, connections } of (await resourcesOn(lab, from)) ?? [])
+      for (const { to } of ends) {
+        const paths = connections.filter((one) => one.name === to.name).flatMap((one) => one.paths);
+        const other = paths.find(({ remote }) => remote.host !== to.address)?.remote.host;
+        if (other !== undefined)
+          throw new LabError(
+            `${name} on ${from.name} reaches ${to.name} at ${other}, which the lab cannot disturb. Use ${to.name}'s address ${to.address} in that resource.`,
+          );
+      }
+}
+
 async function changeLinks(lab: Lab, directions: readonly Direction[], change: Change): Promise<void> {
+  if (change !== heal) await mustUseLinks(lab, directions);
   for (const direction of directions) changeDirection(direction, change);
   const names = new Set(directions.flatMap(({ from, to }) => [from.name, to.name]));
   await lookAgain(lab.hosts.filter(({ name }) => names.has(name)));
@@ -54,19 +75,18 @@ function addCommandsForPower(lab: Command): void {
     name: string,
     description: string,
     act: (lab: Lab, hosts: readonly LabHost[]) => void | Promise<unknown>,
-  ): void => {
+  ): Command =>
     withChoice(lab.command(`${name} <host...>`).description(description)).action(
       async (names: readonly string[], choice: LabChoice) => {
         const chosen = chosenLab(choice);
         await act(chosen, hostsOf(chosen, names));
       },
     );
-  };
   command('kill', 'kill the daemon; its connections close', (_, hosts) => Promise.all(hosts.map(killHost)));
   command('power-off', 'cut the power: the host vanishes and loses its unflushed writes', powerOff);
   command('start', 'start a host that was killed or powered off', (chosen, hosts) =>
     Promise.all(hosts.map((host) => startHost(chosen, host))),
-  );
+  ).alias('power-on');
   command('stop', 'freeze a host: its connections stay open, but it does not answer', (_, hosts) =>
     hosts.forEach(stopHost),
   );
@@ -134,27 +154,55 @@ function addCommandsForLinks(lab: Command): void {
   });
 }
 
+/** `which` is RESOURCE, RESOURCE/VOLUME or the path of a disk. Undefined stands for all disks. */
+async function chosenDisks(
+  lab: Lab,
+  host: LabHost,
+  which: string | undefined,
+): Promise<readonly HostDisk[] | undefined> {
+  const resources = await resourcesOn(lab, host);
+  const known = hostDisks(host, resources ?? []);
+  if (which === undefined && (known.length > 0 || resources === undefined)) return undefined;
+  if (which !== undefined && path.isAbsolute(which)) {
+    const file = realFile(which);
+    if (fs.existsSync(file)) return [known.find((disk) => disk.file === file) ?? { file }];
+  }
+  const disks = known.filter(({ volume }) => `${volume}/`.startsWith(`${which}/`));
+  if (disks.length > 0) return disks;
+  const volumes = new Set(known.map(({ file, volume }) => volume ?? file));
+  throw new LabError(
+    `${host.name} has no disk${which === undefined ? '' : ` for ${which}`}. ` +
+      (volumes.size === 0 ? '' : `It has: ${[...volumes].join(' ')}. `) +
+      'Name a disk that is not attached yet by its absolute path.',
+  );
+}
+
 export function addCommandsForFailures(lab: Command): void {
   addCommandsForPower(lab);
   addCommandsForLinks(lab);
   withChoice(
     lab
-      .command('disk <host> <failure> [volume]')
-      .description(`make the disks of a host, or of one volume such as r0/0, fail: ${diskChanges.join(', ')}`)
-      .option('--delay <time>', 'delay of each operation on a slow disk', duration, 100),
+      .command('disk')
+      .description("make a host's disks fail, or mend them")
+      .argument('<host>')
+      .addArgument(new Argument('<failure>', 'what the disks do from now on').choices(diskChanges))
+      .argument('[volume]', 'only this RESOURCE, RESOURCE/VOLUME or path of a disk')
+      .addOption(
+        new Option('--delay <time>', 'delay of each operation on a slow disk')
+          .argParser(duration)
+          .default(100, '100ms'),
+      ),
   ).action(
     async (
       name: string,
-      failure: string,
-      volume: string | undefined,
+      change: DiskChange,
+      which: string | undefined,
       options: LabChoice & { delay: number },
     ) => {
       const chosen = chosenLab(options);
       const host = hostOf(chosen, name);
-      const change = diskChanges.find((one): one is DiskChange => one === failure);
-      if (change === undefined)
-        throw new LabError(`Choose one of these for the disk: ${diskChanges.join(', ')}.`);
-      changeDisks(host, change, volume, options.delay);
+      const mendsAll = change === 'mend' && which === undefined;
+      changeDisks(host, change, mendsAll ? undefined : await chosenDisks(chosen, host, which), options.delay);
       await lookAgain([host]);
     },
   );

@@ -1,6 +1,7 @@
 /** Commands that make labs and hosts, work on them, and end them. */
-import { type Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { destroyLab, loadLab } from '../lab';
+import { hostAddresses } from '../lab-host';
 import { runThere } from '../lab-shell';
 import { addHost, removeHost } from '../members';
 import { MOST_HOSTS, newLab, type Wishes } from '../new-lab';
@@ -31,22 +32,26 @@ const withWishes = (command: Command): Command =>
     .option('--clients <number>', 'number of additional diskless hosts', count(0), 0)
     .option(
       '--resources <number>',
-      'number of resources, named r0, r1 and so on',
-      count(1, MOST_RESOURCES),
+      'number of resources, named r0, r1 and so on; 0 for empty hosts',
+      count(0, MOST_RESOURCES),
       1,
     )
     .option('--volumes <number>', 'number of volumes per resource', count(1), 1)
-    .option('--size <size>', 'size of each disk', diskSize, 64 * 1024 * 1024)
-    .option(
-      '--option <name=value>',
-      'an option of drbd.conf, such as quorum=majority; may be repeated',
-      collect,
-      [],
+    .addOption(
+      new Option('--size <size>', 'size of each disk').argParser(diskSize).default(64 * 1024 * 1024, '64M'),
+    )
+    .addOption(
+      new Option('--option <name=value>', 'an option of drbd.conf, such as quorum=majority; may be repeated')
+        .argParser(collect)
+        .default([], 'none'),
     )
     .option('--slow-sync <rate>', 'limit resyncs to this many bytes a second, such as 1M')
     .option('--proxy', 'put a pair of drbd-proxy on each link, with a buffer of 100 MiB and zstd')
     .option('--block-devices', 'give each host its own directory of block devices (needs root)')
-    .option('--config <file>', 'your own drbd.conf: only disks and addresses are replaced');
+    .option(
+      '--config <file>',
+      'your own drbd.conf; the lab replaces its disks, its addresses, and handlers that would halt this machine',
+    );
 
 async function up(name: string | undefined, options: LabChoice & Wishes): Promise<void> {
   const directory = chosenDirectory({ lab: name, ...options }, process.env);
@@ -57,6 +62,7 @@ async function up(name: string | undefined, options: LabChoice & Wishes): Promis
     1,
     `Hosts: ${hosts.map((host) => host.name).join(' ')}. Configuration: ${files.length > 0 ? files.join(' ') : configFile}`,
   );
+  if (options.resources === 0) say(1, `Addresses: ${hostAddresses(hosts)}`);
   say(1, `Try: udrbd lab exec${labOption(directory, process.env)} ${hosts[0]?.name} -- drbdadm status`);
 }
 

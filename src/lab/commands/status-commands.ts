@@ -1,16 +1,18 @@
 /** Commands that look, and wait. */
-import { type Command } from 'commander';
+import fs from 'node:fs';
+import { type Command, Option } from 'commander';
+import { logFilePath } from '../../control/channel/run-directory';
 import { askDaemon } from '../in-this-process';
 import { complaints, parseCondition, whyNot } from '../conditions';
 import { type Lab, LabError } from '../lab';
 import { disksOf, type LabHost } from '../lab-host';
 import { diskText, type HostStatus, labStatus, type LabStatus, linkText } from '../lab-status';
-import { type LabChoice, labTitle, usualLabs } from '../places';
+import { type LabChoice, labName, usualLabs } from '../places';
 import { durationText, parseDuration } from '../quantities';
 import { say } from '../say';
 import { hostState } from '../daemons';
 import { loadLab } from '../lab';
-import { chosenLab, collect, valueOf, withChoice } from './choice';
+import { chosenLab, collect, hostsOf, valueOf, withChoice } from './choice';
 import { causes } from '../causes';
 
 const SHORTEST_WAIT = 10;
@@ -47,7 +49,7 @@ async function showStatus(name: string | undefined, options: StatusOptions): Pro
     for (const link of status.links) if (link.link !== 'open') say(1, linkText(link));
   }
   if (options.check !== true) return;
-  const wrong = complaints(status);
+  const wrong = complaints(status, lab.shape?.resources === 0);
   if (wrong.length === 0) return;
   for (const text of [...(await causes(lab)), ...wrong]) say(2, text);
   process.exitCode = 1;
@@ -73,24 +75,57 @@ async function waitFor(options: WaitOptions): Promise<void> {
   }
 }
 
-function listLabs(): void {
-  for (const directory of usualLabs(process.env)) {
-    const lab = loadLab(directory);
-    if (lab === undefined) continue;
-    const up = lab.hosts.filter((host) => hostState(host) === 'up').length;
-    const title = labTitle(directory, process.env);
-    const name = title === 'the lab' ? '(no name)' : title.slice("the lab '".length, -1);
-    const clients = lab.hosts.filter((host) => disksOf(host).length === 0).length;
-    const hosts = lab.hosts.map((host) => host.name).join(' ');
+function listLabs({ json }: { readonly json?: boolean }): void {
+  const labs = usualLabs(process.env).flatMap((directory) => {
+    const hosts = loadLab(directory)?.hosts ?? [];
+    const name = labName(directory, process.env) ?? null;
+    return hosts.length === 0 ? [] : [{ name, directory, hosts }];
+  });
+  if (json === true) {
+    const brief = (host: LabHost): object => ({
+      name: host.name,
+      address: host.address,
+      state: hostState(host),
+    });
+    return say(
+      1,
+      JSON.stringify(
+        labs.map((lab) => ({ ...lab, hosts: lab.hosts.map(brief) })),
+        null,
+        2,
+      ),
+    );
+  }
+  for (const { name, directory, hosts } of labs) {
+    const up = hosts.filter((host) => hostState(host) === 'up').length;
+    const clients = hosts.filter((host) => disksOf(host).length === 0).length;
+    const names = hosts.map((host) => host.name).join(' ');
     say(
       1,
-      `${name}  ${hosts}  ${up} of ${lab.hosts.length} up${clients > 0 ? `, ${clients} without disks` : ''}  ${directory}`,
+      `${name ?? '(no name)'}  ${names}  ${up} of ${hosts.length} up${clients > 0 ? `, ${clients} without disks` : ''}  ${directory}`,
     );
   }
 }
 
+/** A line of a log begins with its time; one that does not belongs to the line before. */
+function showLogs(names: readonly string[], choice: LabChoice): void {
+  const lab = chosenLab(choice);
+  const entries = (names.length === 0 ? lab.hosts : hostsOf(lab, names)).flatMap(({ name, runDirectory }) => {
+    const file = logFilePath(runDirectory);
+    const text = fs.existsSync(file) ? fs.readFileSync(file, 'utf8').trimEnd() : '';
+    return text === '' ? [] : text.split(/\n(?=\d{4}-\d\d-\d\dT)/).map((entry) => ({ name, entry }));
+  });
+  const timeOf = ({ entry }: { readonly entry: string }): number =>
+    Date.parse(entry.split(' ', 1)[0] ?? '') || 0;
+  for (const { name, entry } of entries.toSorted((a, b) => timeOf(a) - timeOf(b)))
+    say(1, `${name}: ${entry}`);
+}
+
 export function addCommandsForStatus(lab: Command): void {
-  lab.command('list').description('list your labs').action(listLabs);
+  lab.command('list').description('list your labs').option('--json', 'print JSON').action(listLabs);
+  withChoice(
+    lab.command('logs [host...]').description("print the daemons' logs, merged in the order of time"),
+  ).action(showLogs);
   withChoice(
     lab
       .command('status [name]')
@@ -102,14 +137,13 @@ export function addCommandsForStatus(lab: Command): void {
     lab
       .command('wait')
       .description(
-        'wait until a field of status --json has a value everywhere: --for disk=UpToDate, --for beta.role=Primary',
+        'wait until a field of the status has a value everywhere: --for disk=UpToDate, --for beta.role=Primary',
       )
       .requiredOption('--for <condition>', '[HOST.]FIELD=VALUE or !=; may be repeated', collect)
-      .option(
-        '--timeout <time>',
-        'how long to wait, such as 30s',
-        valueOf(parseDuration, 'a time such as 30s.'),
-        60_000,
+      .addOption(
+        new Option('--timeout <time>', 'how long to wait')
+          .argParser(valueOf(parseDuration, 'a time such as 30s.'))
+          .default(60_000, '60s'),
       ),
   ).action(waitFor);
 }
