@@ -19,6 +19,7 @@ hear_resident() {
       f*) cat -- "${line#?}" || unwritten ;;
       F*) cat -- "${line#?}" >&6 ;;
       y) begun=yes ;;
+      x0) [ -z "$told" ] || exit 20; exit 0 ;;
       x*) exit "${line#?}" ;;
       *) return 1 ;;
     esac

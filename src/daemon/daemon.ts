@@ -4,6 +4,8 @@ import { UserSuspensions } from './user-suspensions';
 import { ControlServer, type KeptControl } from '../control/channel/server';
 import { type KeptPlace } from '../control/channel/host-place';
 import { isSuccess } from '../control/contract/codes';
+import { type MissingBlockDevice } from '../control/contract/refusals';
+import { missingDeviceText } from '../control/diagnosis/missing-block-device';
 import { type ControlReply, type ControlRequest } from '../control/contract/requests';
 import { handleRequest } from '../engine/admin/handle-request';
 import { createHost } from '../engine/create-host';
@@ -56,6 +58,8 @@ export interface DaemonSettings {
   readonly nbdAddress?: NetworkSettings | undefined;
   /** Undefined: no block devices. */
   readonly blockDevices?: BlockDeviceSettings | undefined;
+  /** What this machine lacks for block devices, if they would be on otherwise. */
+  readonly lack?: string | undefined;
   /** How many devices may sync at a time; 0 or undefined: all. */
   readonly resyncLimit?: number;
   /** Directory of the files that ask for faults (fault-injection.ts); undefined: none. */
@@ -97,6 +101,11 @@ export class Daemon {
     const onPlaced = ({ lock, listener }: KeptPlace): void =>
       PLACE.forEach((name, index) => supervisor.keep(name, index === 0 ? lock : listener));
     const suspensions = new UserSuspensions((minor) => [...host.snapshots({ minor })][0], ask);
+    const { lack } = settings;
+    const missing = (minor: number): MissingBlockDevice | undefined =>
+      lack === undefined
+        ? blockDevices?.missing(minor)
+        : { node: `/dev/drbd${minor}`, reason: lack, hasFailed: false };
     let stopPublishing: (() => void) | undefined;
     const control: ControlServer | undefined = await ControlServer.listen(
       { directory, nodeName, release, held: true, kept: settings.control, onPlaced },
@@ -104,6 +113,8 @@ export class Daemon {
         onRequest: (request, respond, from, hasLeft) => {
           restarts.onRequest(request);
           if (request.command === 'new-path') namespaces.newPath(request, from, respond);
+          else if (request.command === 'new-minor')
+            ask(request, (reply) => respond(withWarning(reply, missing(request.minor))));
           else if (request.command === 'down') void down(parts, request, ask).then(respond);
           else if (request.command === 'suspend-io') suspensions.suspend(request, respond, hasLeft);
           else if (request.command === 'resume-io') suspensions.resume(request.minor, respond);
@@ -113,7 +124,8 @@ export class Daemon {
           blockDevices?.putBackNodes();
           return longTurns.during('reporting the state of resources', () => host.snapshots(scope));
         },
-        facts: (resource) => votes.withProblems(withBlockDevices(host, host.facts(resource), blockDevices)),
+        facts: (resource) =>
+          votes.withProblems(withBlockDevices(host, host.facts(resource), blockDevices, missing)),
         openers: () => host.openers(),
         fileSpace: () => ports.files.space(),
         // Events that nobody reads are not made.
@@ -305,6 +317,11 @@ function askPatiently(
     });
   });
 }
+
+const withWarning = (reply: ControlReply, missing: MissingBlockDevice | undefined): ControlReply =>
+  missing === undefined || !isSuccess(reply.code)
+    ? reply
+    : { ...reply, infoTexts: [...reply.infoTexts, missingDeviceText(missing)] };
 
 const both = (one?: Promise<unknown>, other?: Promise<unknown>): Promise<unknown> | undefined =>
   one && other ? Promise.all([one, other]) : (one ?? other);

@@ -6,6 +6,7 @@ import { type InputQueue } from './network/input-queue';
 import { NodeDigests } from './digests/node-digests';
 import { SecureRandom } from './digests/secure-random';
 import { type NamespaceOf, TcpNetwork } from './network/tcp-network';
+import { HandlerPrograms, ownHelper } from './handlers/handler-programs';
 import { UsermodeHelpers } from './handlers/usermode-helpers';
 import { type KeptDisks } from './restart/kept-disks';
 import { type Services } from './supervisor/services';
@@ -25,6 +26,11 @@ export function enginePorts(
   keptDisks: KeptDisks,
 ): EnginePorts & { readonly helpers: UsermodeHelpers; readonly files: FileDisks } {
   const files = new FileDisks(queue, log, readDiskIo(process.env), keptDisks);
+  const handlers = new HandlerPrograms(ownHelper(runDirectory, process.env));
+  const runHandler: HandlerPrograms['run'] = (program, command, resource, environment) =>
+    services
+      .runHandler(program, command, resource, environment)
+      .catch((error: unknown) => handlers.notRun(command, resource, error));
   return {
     files,
     scheduler: queue,
@@ -32,7 +38,7 @@ export function enginePorts(
     disks: wrapDisks(files),
     network: new TcpNetwork(queue, namespaceOf, { pageSocket: pageSocketPath(runDirectory), log }),
     digests: new NodeDigests(),
-    helpers: new UsermodeHelpers(queue, helper, services.runHandler),
+    helpers: new UsermodeHelpers(queue, helper, runHandler),
     log,
   };
 }

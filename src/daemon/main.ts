@@ -142,6 +142,7 @@ async function serve(options: Options): Promise<void> {
   const supervisor = new SupervisorLink(directory, worker, log);
   const daemon = await Daemon.start({
     ...{ directory, nodeName, release, log, blockDevices, supervisor, control },
+    lack: choice.kind === 'off' ? choice.reason : undefined,
     helper: env.UDRBD_USERMODE_HELPER ?? ownHelper(directory, env)?.launcher ?? 'disabled',
     nbdAddress: readNetworkSettings(env),
     resyncLimit: readResyncLimit(env.UDRBD_MAX_PARALLEL_RESYNCS),

@@ -100,12 +100,32 @@ function hostName(io: DrbdadmIo): string {
   return name;
 }
 
-/** What we say behind the real tool's help; a complaint is answered in its words alone. */
-function helpBeyond(parsed: ParsedCommandLine & { readonly kind: 'help' }, io: DrbdadmIo): string {
-  if (parsed.complaint !== undefined && parsed.command !== undefined) return '';
-  return parsed.command === undefined
-    ? moreCommands().moreCommandsText()
-    : moreCommands().explainCommand(parsed.command, io.ownDirectory);
+function helpFor(
+  { command, complaint }: ParsedCommandLine & { readonly kind: 'help' },
+  io: DrbdadmIo,
+  version: ProgramVersion,
+): string {
+  const { programName: program, excerpts } = io;
+  if (command === undefined)
+    return helpText(
+      program,
+      version,
+      command,
+      complaint,
+      moreCommands().moreCommandsText(),
+      excerpts === true ? moreCommands().commandsText() : undefined,
+    );
+  if (complaint === undefined)
+    return helpText(
+      program,
+      version,
+      command,
+      complaint,
+      moreCommands().explainCommand(command, io.ownDirectory),
+    );
+  return excerpts === true
+    ? `${complaint}: write '${program} ${command.name} RESOURCE' or '${program} ${command.name} all'.\n'${program} help ${command.name}' explains the command.\n`
+    : helpText(program, version, command, complaint, '');
 }
 
 /** Answers everything that needs no configuration; undefined: there is a command to run. */
@@ -115,6 +135,8 @@ function answerAtOnce(parsed: ParsedCommandLine, io: DrbdadmIo, version: Program
   };
   if (parsed.kind === 'failure') {
     say(parsed.messages);
+    if (io.excerpts === true && parsed.unknownCommand !== undefined)
+      io.stderr(moreCommands().commandAdvice(io.programName, parsed.unknownCommand));
     return parsed.exitCode;
   }
   say(parsed.warnings);
@@ -126,7 +148,7 @@ function answerAtOnce(parsed: ParsedCommandLine, io: DrbdadmIo, version: Program
       io.stdout(hiddenCommandsText());
       return 0;
     case 'help':
-      io.stdout(helpText(io.programName, version, parsed.command, parsed.complaint, helpBeyond(parsed, io)));
+      io.stdout(helpFor(parsed, io, version));
       return parsed.command === undefined || parsed.complaint !== undefined ? 1 : 0;
     case 'run':
       return undefined;
@@ -139,6 +161,8 @@ function warnAboutNames(line: CommandLine, io: DrbdadmIo): void {
     io.stderr('This command will ignore resource names!\n');
   if (command.usesRegistry && names.length > 1)
     io.stderr('You should not use this command with multiple resources!\n');
+  if (io.excerpts === true && line.backEndTexts.some(({ source }) => source === 'word'))
+    io.stderr(moreCommands().droppedWordsText(io.programName, line));
 }
 
 /**
@@ -263,18 +287,19 @@ async function makePlan(
   return { plan: buildPlan(line, config, services, { ...context, proxies }, nodeIdKnown), running };
 }
 
-/**
- * A form that the real tool accepts without a word, because a modern section takes the same option: `check` tells
- * about it, other commands keep quiet.
- */
-function isQuiet(diagnostic: Diagnostic): boolean {
-  return diagnostic.id === 'legacy-syncer' && diagnostic.suggestion?.startsWith('disk {') === false;
+/** Old forms are pointed out by the commands that apply or show the configuration, not by each look at the state. */
+const APPLYING = /^(up|adjust|create-md|dump|sh-nop)/;
+
+/** The real tool accepts most of `syncer` without a word, because a modern section takes the same option: `check` tells. */
+function isQuiet({ id, severity, suggestion }: Diagnostic, command: string): boolean {
+  if (id === 'legacy-syncer' && suggestion?.startsWith('disk {') === false) return true;
+  return id.startsWith('legacy-') && severity === 'warning' && !APPLYING.test(command);
 }
 
 /** Messages in the real tool's words; below each error, if wanted, the line it is about. */
-function tellDiagnostics(loaded: LoadResult, io: DrbdadmIo): void {
+function tellDiagnostics(loaded: LoadResult, command: string, io: DrbdadmIo): void {
   for (const diagnostic of loaded.diagnostics) {
-    if (isQuiet(diagnostic)) continue;
+    if (isQuiet(diagnostic, command)) continue;
     if (io.excerpts !== true) {
       io.stderr(`${diagnostic.text}\n`);
       continue;
@@ -302,7 +327,7 @@ async function prepare(line: CommandLine, io: DrbdadmIo, nodeName: string): Prom
     return 20;
   }
   const loaded = load(line, io, nodeName);
-  tellDiagnostics(loaded, io);
+  tellDiagnostics(loaded, line.command.name, io);
   const { config, exitCode } = loaded;
   if (exitCode !== undefined) {
     const onlyCutOff = loaded.diagnostics.at(-1)?.id === 'cut-off';

@@ -8,6 +8,7 @@ import { hasCounters } from '../metadata/meta-record';
 import { DeviceFlag, MAGIC_08_UNCLEAN } from '../metadata/superblock-flags';
 import { dumpActivityLog } from './dump-activity-log';
 import { dumpBitmaps } from './dump-bitmaps';
+import { noMetaDataText } from './dump-superblock';
 import { closeMetaData, openMetaData, type MetaData } from './open-meta-data';
 import { type Tool } from './tool';
 
@@ -21,7 +22,7 @@ export async function dumpMd(tool: Tool): Promise<number> {
 async function dump(tool: Tool, md: MetaData): Promise<number> {
   const { io, options } = tool;
   if (md.found === 'none') {
-    io.stderr('No valid meta data found\n');
+    io.stderr(noMetaDataText(tool, md));
     return -1;
   }
   const unclean = isUnclean(tool, md);

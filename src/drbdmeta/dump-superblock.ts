@@ -62,6 +62,12 @@ function json(tool: Tool, md: MetaData, at: number): string {
   return superblockJson(tool.format === 'v08' ? 'v08' : 'v09', md.raw, meta);
 }
 
+/** The real tool's words, and the format that is there instead. */
+export function noMetaDataText(tool: Tool, md: MetaData): string {
+  const isNewer = tool.format === 'v08' && looksLike(tool, md) === 'v09';
+  return `No valid meta data found\n${isNewer ? "  this disk has meta-data of format v09: write 'v09' in place of 'v08'\n" : ''}`;
+}
+
 function looksLike(tool: Tool, md: MetaData): string {
   if (md.found !== 'none') return tool.format;
   const other = (['v08', 'v09'] as const).find(

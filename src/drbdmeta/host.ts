@@ -64,7 +64,8 @@ async function ownConnection(env: NodeJS.ProcessEnv): Promise<Connection | undef
   try {
     return await connectToDaemon({ env, start: false });
   } catch (error) {
-    if (error instanceof ControlError && error.kind === 'no-daemon') return undefined;
+    // A user may work on files of their own: those that root's daemon uses are locked.
+    if (error instanceof ControlError && ['no-daemon', 'needs-root'].includes(error.kind)) return undefined;
     throw error;
   }
 }

@@ -7,6 +7,7 @@ import { daySlot } from './day-zero';
 import { freeSlot } from './free-slot';
 import { isVoteFor, removeVotes } from '../control/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
+import { noMetaDataText } from './dump-superblock';
 import { closeMetaData, openMetaData, uuidText, writeSuperblock, type MetaData } from './open-meta-data';
 import { confirm, refuse, type Tool } from './tool';
 
@@ -27,7 +28,7 @@ function update(tool: Tool, md: MetaData): number {
 export function dstate(tool: Tool): number {
   const md = openMetaData(tool);
   if (md.found === 'valid') tool.io.stdout(`${storedDiskState(md.record.flags)}\n`);
-  else tool.io.stderr('No valid meta data found\n');
+  else tool.io.stderr(noMetaDataText(tool, md));
   closeMetaData(tool, md);
   return md.found === 'valid' ? 0 : -1;
 }

@@ -15,13 +15,13 @@ const hasNothing = async (invocation: Invocation): Promise<boolean> =>
 
 /** Whether --color asks for colours; throws CommandExit for an unknown word. */
 export function wantsColors(invocation: Invocation): boolean {
-  const isTerminal = invocation.io.terminalColumns !== undefined;
-  let colors = isTerminal;
+  const isSuitable = invocation.io.terminalColumns !== undefined && !invocation.io.env.NO_COLOR;
+  let colors = isSuitable;
   for (const { name, value } of invocation.options.plain) {
     if (name !== 'color') continue;
     if (value === undefined || value === 'always') colors = true;
     else if (value === 'never') colors = false;
-    else if (value === 'auto') colors = isTerminal;
+    else if (value === 'auto') colors = isSuitable;
     else throw new CommandExit(20, '', `${invocation.usage()}\nunknown --color argument\n`);
   }
   return colors;

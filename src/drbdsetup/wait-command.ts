@@ -1,4 +1,5 @@
 // wait-connect-* and wait-sync-*: until peers are visible or in sync, or time is up (drbdsetup.md 9).
+import { setTimeout as pause } from 'node:timers/promises';
 import { type ControlError } from '../control/channel/control-error';
 import { ErrorCode, errorCodeText } from '../control/contract/codes';
 import { type ControlEvent } from '../control/contract/events';
@@ -14,8 +15,16 @@ import { ownConnections } from './connections';
 import { plainNumber } from './context-arguments';
 import { type Command, type Invocation } from './invocation';
 import { CommandExit, type ControlConnection } from './io';
+import { syncState } from './sync-watch';
 
 const MAX_TIMEOUT = 300_000;
+/** What was waited for has not happened. The real tool has this code for its timeouts only. */
+const NOT_REACHED = 5;
+/** Milliseconds. A resync begins a moment after its cause, such as an attach. */
+const STUCK_PATIENCE = 3000;
+const LONGEST_PAUSE = 250;
+const PROGRESS_IN_PIPE = 10_000;
+const PROGRESS_ON_TERMINAL = 1000;
 
 interface Timeouts {
   readonly wfc: number;
@@ -96,7 +105,7 @@ async function choose(
       timeouts = harmonised(timeouts, (text) => invocation.io.stderr(text));
       const seconds = timeoutOf(timeouts, reply.timeoutType ?? TimeoutType.Default);
       const deadline = seconds === 0 ? undefined : start + seconds * 1000;
-      const done = isReached(invocation, info.replication);
+      const done = isVisible(info.replication);
       peers.push({ connectionName: name, peerNodeId, volume, deadline, done });
     }
   }
@@ -121,13 +130,16 @@ function concerns({ definition, context }: Invocation, peer: Waited): boolean {
   return definition.name.endsWith('-resource') || peer.peerNodeId === context.peerNodeId;
 }
 
-function isReached(invocation: Invocation, replication: number): boolean {
-  return invocation.definition.name.startsWith('wait-connect')
-    ? replication >= ReplicationState.Established
-    : replication === ReplicationState.Established;
+const isVisible = (replication: number): boolean => replication >= ReplicationState.Established;
+
+function giveUp({ io, context }: Invocation, reason: string): number {
+  io.stderr(
+    `${context.resource}: waiting has ended: ${reason}. 'drbdadm why ${context.resource}' shows what to do.\n`,
+  );
+  return NOT_REACHED;
 }
 
-type Outcome = 'go-on' | 'done';
+type Outcome = 'go-on' | 'stand-alone';
 
 /** What an event means for those that are waited for. */
 function judge(
@@ -138,9 +150,9 @@ function judge(
 ): Outcome {
   if (event.resource !== invocation.context.resource) return 'go-on';
   if (event.kind === 'connection' && (event.action === 'exists' || event.action === 'change')) {
-    const known = peers.some((peer) => peer.peerNodeId === event.peerNodeId && concerns(invocation, peer));
+    const known = peers.some((peer) => peer.peerNodeId === event.peerNodeId);
     if (!known || event.info.connection >= ConnectionState.Unconnected) return 'go-on';
-    if (!timeouts.waitAfterSplitBrain) return 'done';
+    if (!timeouts.waitAfterSplitBrain) return 'stand-alone';
     invocation.io.stderr(
       `\ndrbd ${event.resource} connection to peer-id ${event.peerNodeId} ('${event.connectionName}') is ` +
         `${connectionStateName(event.info.connection)}, ` +
@@ -149,7 +161,7 @@ function judge(
   } else if (event.kind === 'peer-device' && event.action !== 'destroy') {
     for (const peer of peers) {
       if (peer.peerNodeId === event.peerNodeId && peer.volume === event.volume) {
-        peer.done = isReached(invocation, event.info.replication);
+        peer.done = isVisible(event.info.replication);
       }
     }
   }
@@ -159,10 +171,9 @@ function judge(
 function listen(
   invocation: Invocation,
   connection: ControlConnection,
-  all: readonly Waited[],
+  peers: readonly Waited[],
   timeouts: Timeouts,
 ): Promise<number> {
-  const peers = all.filter((peer) => concerns(invocation, peer));
   return new Promise((resolve) => {
     let timer: NodeJS.Timeout | undefined;
     let dumped = false;
@@ -177,7 +188,7 @@ function listen(
       const isOver = ({ deadline }: Waited): boolean => deadline !== undefined && deadline <= now;
       const open = peers.filter((peer) => !peer.done);
       if (open.length === 0) return finish(0);
-      if (open.every(isOver)) return finish(5);
+      if (open.every(isOver)) return finish(NOT_REACHED);
       clearTimeout(timer);
       const next = Math.min(...open.filter((peer) => !isOver(peer)).map((peer) => peer.deadline ?? Infinity));
       // setTimeout counts with 31 bits; for ever is looked at again after an hour.
@@ -185,7 +196,8 @@ function listen(
     };
     const reader = {
       onEvent: (event: ControlEvent): void => {
-        if (judge(invocation, peers, timeouts, event) === 'done') finish(0);
+        if (judge(invocation, peers, timeouts, event) === 'stand-alone')
+          finish(giveUp(invocation, 'a connection is StandAlone'));
         else if (!event.continues) check();
       },
       onDumpEnd: (): void => {
@@ -207,6 +219,56 @@ function listen(
   });
 }
 
+/** Tells of a long wait on standard error: in one line on a terminal, else now and then. */
+function progressTeller({ io, context }: Invocation): (text: string | undefined) => void {
+  const columns = io.terminalColumns;
+  let told = Date.now();
+  let shown = '';
+  return (text) => {
+    if (text === undefined) return io.stderr(columns === undefined || shown === '' ? '' : '\r\u001b[K');
+    if (
+      text === shown ||
+      Date.now() - told < (columns === undefined ? PROGRESS_IN_PIPE : PROGRESS_ON_TERMINAL)
+    )
+      return;
+    [told, shown] = [Date.now(), text];
+    const line = `${context.resource}: ${text}`;
+    io.stderr(columns === undefined ? `${line}\n` : `\r${line.slice(0, columns - 1)}\u001b[K`);
+  };
+}
+
+/** Undefined once the disks are UpToDate; else why they will not be. Progress has no events, so this polls. */
+async function untilInSync(
+  invocation: Invocation,
+  connection: ControlConnection,
+  peers: readonly Waited[],
+  { waitAfterSplitBrain }: Timeouts,
+): Promise<string | undefined> {
+  const tell = progressTeller(invocation);
+  try {
+    for (let wait = 1, moved = Date.now(); ; wait = Math.min(2 * wait, LONGEST_PAUSE)) {
+      const [resource] = await connection.dump(invocation.context.resource);
+      const open = peers
+        .map(({ peerNodeId, volume, deadline = Infinity }) => ({
+          ...syncState(resource, peerNodeId, volume),
+          deadline,
+        }))
+        .filter(({ kind }) => kind !== 'done');
+      if (open.length === 0) return undefined;
+      const [now, text] = [Date.now(), [...new Set(open.map((one) => one.text))].join('; ')];
+      if (open.some(({ kind }) => kind !== 'stuck')) moved = now;
+      const isAlone = !waitAfterSplitBrain && open.some(({ kind }) => kind === 'stand-alone');
+      if (isAlone || now - moved > STUCK_PATIENCE || open.every(({ deadline }) => deadline <= now))
+        return text;
+      tell(text);
+      await pause(wait);
+    }
+  } finally {
+    tell(undefined);
+    connection.close();
+  }
+}
+
 export const wait: Command = async (invocation) => {
   const { io, context, rest } = invocation;
   readTimeouts(invocation);
@@ -223,7 +285,9 @@ export const wait: Command = async (invocation) => {
     return 0;
   }
   const { peers, timeouts } = await choose(invocation, connection, resource);
-  if (peers.length > 0) return listen(invocation, connection, peers, timeouts);
-  connection.close();
-  return 0;
+  const waited = peers.filter((peer) => concerns(invocation, peer));
+  if (invocation.definition.name.startsWith('wait-connect'))
+    return listen(invocation, connection, waited, timeouts);
+  const reason = await untilInSync(invocation, connection, waited, timeouts);
+  return reason === undefined ? 0 : giveUp(invocation, reason);
 };

@@ -273,7 +273,7 @@ export interface Digests {
   hmac(algorithm: string, key: Uint8Array): Digest | undefined;
 }
 export interface HelperWaiter {
-  /** Exit code 0..255; a program that could not be started counts as 0 (engine.md 13.1). `rawStatus` as of wait(2). */
+  /** Exit code 0..255; 127 for a handler that could not be started. `rawStatus` as of wait(2). */
   onHelperDone(exitCode: number, rawStatus: number): void;
 }
 export interface Helpers {

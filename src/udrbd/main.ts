@@ -43,6 +43,11 @@ function report(given: string | undefined): void {
 const withUsualModes = (command: Command): Command =>
   command.hook('preAction', () => void process.umask(0o022));
 
+function withOurOutput(command: Command): Command {
+  command.commands.forEach(withOurOutput);
+  return command.configureOutput({ writeOut: (text) => say(1, text.replace(/\n$/, '')) });
+}
+
 function describe(): Command {
   const program = new Command('udrbd')
     .description(
@@ -84,7 +89,7 @@ function describe(): Command {
     .action(report);
   program.addCommand(labCommand());
   program.addCommand(rehearseCommand());
-  return program.addCommand(completeCommand(program), { hidden: true });
+  return withOurOutput(program.addCommand(completeCommand(program), { hidden: true }));
 }
 
 /** Only a fault of udrbd itself is worth a stack. */

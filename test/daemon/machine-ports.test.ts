@@ -131,8 +131,8 @@ describe('helper programs', () => {
     expect(await run(own, { PATH: '/a/sbin:/a/bin' })).toEqual([0, 0]);
     expect(fs.readFileSync(out, 'latin1')).toBe(`${folder}:/a/sbin:/a/bin:${path.dirname(process.execPath)}`);
   });
-  test('one that cannot be started raises no objection', async () => {
-    expect(await run(path.join(folder, 'missing'))).toEqual([0, 0]);
+  test('one that cannot be started has failed', async () => {
+    expect(await run(path.join(folder, 'missing'))).toEqual([127, 127 << 8]);
     expect(await run('disabled')).toEqual([0, 0]);
   });
   test('one that was killed has failed, with the signal as its raw status', async () => {

@@ -187,16 +187,9 @@ test("the GitLab template's package is the one that npm pack makes", () => {
 });
 
 test.each([
-  ['a user beside the daemon of root', {}, 1000, '/run/udrbd', /Try again with sudo/],
-  [
-    'root beside the kernel module',
-    {},
-    0,
-    '/sys/module/drbd/initstate',
-    /runs the kernel module.*udrbd report/,
-  ],
-  ['root whose daemon has ended', {}, 0, '/run/udrbd', /^$/],
-  ['a user who has chosen a run directory', { UDRBD_RUN_DIR: '/x' }, 1000, '/run/udrbd', /^$/],
-])('why without a daemon: %s', (_, env, uid, present, wanted) => {
-  expect(otherDriver(env, uid, (file) => file === present) ?? '').toMatch(wanted);
+  ['the kernel module', {}, true, /runs the kernel module.*udrbd report/],
+  ['a daemon that has ended', {}, false, /^$/],
+  ['a chosen run directory', { UDRBD_RUN_DIR: '/x' }, true, /^$/],
+])('why without a daemon: %s', (_, env, isLoaded, wanted) => {
+  expect(otherDriver(env, () => isLoaded) ?? '').toMatch(wanted);
 });

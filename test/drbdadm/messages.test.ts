@@ -217,3 +217,22 @@ test('check looks at whatever is left of a broken configuration', async () => {
     expect((await run('alpha', whole.slice(0, end) + whole.slice(end + 9), 'check')).exit).toBeLessThan(2);
   }
 });
+
+describe('a slip on the command line', () => {
+  const text = `common { syncer { rate 10M; } }\n${resource('mail', `${volume(1)}\n${pair}`)}`;
+  test.each([
+    ['creat-md mail', "did you mean 'create-md'?"],
+    ['-d up /dev/drbd1', "/dev/drbd1 belongs to 'mail'"],
+    ['-d -- --overwrite-date-of-peer primary mail', "Did you mean '--overwrite-data-of-peer'?"],
+    ['up', /^No resource names specified: write 'drbdadm up RESOURCE'/],
+    ['--help', /^ down +stop a resource$/m],
+    ['help status', /--short\n[^]*--watch\n/],
+  ])('%s', async (line, wanted) => {
+    const { stdout, stderr } = await run('alpha', text, ...line.split(' '));
+    expect(stdout + stderr).toMatch(wanted);
+  });
+  test('an old form is pointed out by up, and not by each look at the state', async () => {
+    expect((await run('alpha', text, '-d', 'up', 'mail')).stderr).toContain('syncer');
+    expect((await run('alpha', text, '-d', 'role', 'mail')).stderr).toBe('');
+  });
+});

@@ -84,8 +84,6 @@ describe('wait-connect and wait-sync', () => {
   it.each([
     ['wait-connect-volume', ['1', '0'], [replication(1, 0, SyncSource)], 0],
     ['wait-connect-volume', ['1', '0'], [replication(1, 1, SyncSource)], 'waits'],
-    ['wait-sync-volume', ['1', '0'], [replication(1, 0, SyncSource)], 'waits'],
-    ['wait-sync-volume', ['1', '0'], [replication(1, 0, SyncSource), replication(1, 0, Established)], 0],
     ['wait-connect-connection', ['1'], [replication(1, 0, Established)], 'waits'],
     ['wait-connect-connection', ['1'], [replication(1, 0, Established), replication(1, 1, Established)], 0],
     [
@@ -100,7 +98,7 @@ describe('wait-connect and wait-sync', () => {
       [1, 2].flatMap((peer) => [0, 1].map((volume) => replication(peer, volume, Established))),
       0,
     ],
-    ['wait-connect-resource', [], [connection(1, ConnectionState.StandAlone)], 0],
+    ['wait-connect-resource', [], [connection(1, ConnectionState.StandAlone)], 5],
   ])('%s %j', async (command, args, events, outcome) => {
     const engine = engineWith();
     engine.live = events.map((event, index) => [index + 1, event] as const);
@@ -113,7 +111,19 @@ describe('wait-connect and wait-sync', () => {
     engine.live = [[1, replication(1, 0, SyncSource)]];
     expect(await waits(engine, ['wait-connect-resource', 'r0', ...quiet], undefined)).toBe(0);
     expect(engine.live).toHaveLength(1);
-    expect(await waits(engine, ['wait-sync-resource', 'r0', ...quiet], 200)).toBe('waits');
+  });
+
+  it('wait-sync tells of a resync, and ends when it is over', async () => {
+    const connected = (state: number): FakeEngine =>
+      engineWith(ConnectionState.Connected, { peer_repl_state: state, peer_disk_state: DiskState.UpToDate });
+    const engine = connected(SyncSource);
+    let told = '';
+    const stderr = (text: string): void => {
+      told += text;
+      engine.snapshots = connected(Established).snapshots;
+    };
+    const { exit } = await engine.run(['wait-sync-volume', 'r0', '1', '0'], { stderr, terminalColumns: 80 });
+    expect([exit, told]).toEqual([0, expect.stringContaining('r0: volume 0 is SyncSource with peer1')]);
   });
 
   it('end with 5 when time is up, and say how they read the three timeouts', async () => {

@@ -216,7 +216,9 @@ testWith('backup --freeze', ['fsfreeze', 'mkfs.ext4', 'debugfs'])(
       expect(await devices.refused('on alpha udrbd restore --yes r0 image')).toMatch(
         /in use on alpha by mount \S+\/mnt\. Stop/,
       );
-      expect(await devices.refused('on alpha drbdadm secondary r0')).toContain('opened by mount (pid 0)');
+      expect(await devices.refused('on alpha drbdadm secondary r0')).toMatch(
+        /opened by mount on \/\S+ \(pid 0\)/,
+      );
       expect(await devices.sh('on alpha udrbd backup r0 mnt/self; rm -f mnt/self*')).toContain(
         'is on r0 itself',
       );

@@ -236,7 +236,7 @@ test('a command works in the folder and with the environment of its caller', () 
   expect(answer.stderr).toContain('>>beta<<');
 });
 
-test.each(['no', 'yes'])('output that cannot be written stops nothing (resident: %s)', (resident) => {
+test.each(['no', 'yes'])('output that cannot be written is a failure (resident: %s)', (resident) => {
   for (const command of [
     'drbdadm -c drbd.conf status r0',
     'drbdsetup status',
@@ -245,7 +245,7 @@ test.each(['no', 'yes'])('output that cannot be written stops nothing (resident:
     const script = `"${root}/bin/"${command} >/dev/full`;
     const env = environment({ UDRBD_RESIDENT: resident });
     const { status, stderr } = spawnSync('sh', ['-c', script], { cwd: folder, env, encoding: 'utf8' });
-    expect({ command, status }).toEqual({ command, status: 0 });
+    expect({ command, status }).toEqual({ command, status: 20 });
     expect(stderr).toContain(': not all output could be written');
   }
   const closed = spawnSync('sh', ['-c', `"${root}/bin/drbdsetup" role r0 <&- >&-`], {

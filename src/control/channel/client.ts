@@ -2,7 +2,14 @@
 import { ControlClient, noDaemon } from './control-client';
 import { ControlError } from './control-error';
 import { isServed } from './host-lock';
-import { logFilePath, runDirectoryPath, runningPid, START_PATIENCE, type Environment } from './run-directory';
+import {
+  lacksRoot,
+  logFilePath,
+  runDirectoryPath,
+  runningPid,
+  START_PATIENCE,
+  type Environment,
+} from './run-directory';
 import { logTail, startDaemon, type StartedDaemon, usesDaemonOfNode } from './start-daemon';
 
 export { ControlClient, type EventReader } from './control-client';
@@ -68,6 +75,10 @@ const nodeHasNone = (directory: string): string =>
   `This node has no udrbd daemon: nothing serves ${directory}, and the tools in a container start none. ` +
   `See the log of the node's udrbd pod, and check that ${directory} is mounted from the node.`;
 
+const NEEDS_ROOT =
+  "This host's daemon answers only root. Run the command again with sudo. " +
+  'To use a daemon of your own instead, set UDRBD_RUN_DIR.';
+
 /** Undefined only if no daemon lives. */
 async function openIfServed(directory: string, patienceMs: number): Promise<ControlClient | undefined> {
   const deadline = Date.now() + patienceMs;
@@ -90,6 +101,7 @@ export async function connectToDaemon(options: ConnectOptions): Promise<ControlC
   if (present !== undefined) return present;
   // Not 'no-daemon', which means that nothing is configured: the container may just not see its node's directory.
   if (usesDaemonOfNode(options.env)) throw new ControlError('start-failed', nodeHasNone(directory));
+  if (lacksRoot(options.env)) throw new ControlError('needs-root', NEEDS_ROOT);
   if (!options.start) throw new ControlError('no-daemon', noDaemon(directory));
   const started = startDaemon(directory, options.env);
   return awaitDaemon(directory, started, options.startTimeoutMs ?? START_PATIENCE);

@@ -4,6 +4,8 @@ export type ControlFailure =
   | 'no-daemon'
   /** A daemon lives and cannot be asked. */
   | 'unreachable'
+  /** The user has no daemon, and root has one. */
+  | 'needs-root'
   /** The daemon could not be started. */
   | 'start-failed'
   /** Run directory or socket belong to somebody else, or access was denied. */

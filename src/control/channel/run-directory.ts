@@ -16,6 +16,8 @@ export const START_PATIENCE = 120_000;
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
+const ROOT_DIRECTORY = '/run/udrbd';
+
 /** Each call of a tool asks for it, and taking a path apart is slow. */
 let given = '/';
 let resolved = '/';
@@ -30,8 +32,19 @@ export function runDirectoryPath(env: Environment): string {
     return resolved;
   }
   const uid = process.geteuid?.() ?? 0;
-  if (uid === 0) return '/run/udrbd';
+  if (uid === 0) return ROOT_DIRECTORY;
   return env.XDG_RUNTIME_DIR ? path.join(env.XDG_RUNTIME_DIR, 'udrbd') : `/tmp/udrbd-${uid}`;
+}
+
+/** Whether a user who has chosen no run directory is on a host where root's daemon runs. */
+export function lacksRoot(env: Environment): boolean {
+  if (env.UDRBD_RUN_DIR || process.geteuid?.() === 0 || !fs.existsSync(ROOT_DIRECTORY)) return false;
+  try {
+    // Nobody else may look into the directory, but all may see who listens.
+    return fs.readFileSync('/proc/net/unix', 'latin1').includes(` ${controlSocketPath(ROOT_DIRECTORY)}\n`);
+  } catch {
+    return true;
+  }
 }
 
 /** Name of this host: `__DRBD_NODE__`, else what uname(2) says. */

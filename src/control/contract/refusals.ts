@@ -86,6 +86,13 @@ export interface BlockDeviceFacts {
   readonly growsWhenClosed?: boolean;
 }
 
+export interface MissingBlockDevice {
+  readonly node: string;
+  readonly reason: string;
+  /** False: this host can make none, and the daemon has not tried. */
+  readonly hasFailed: boolean;
+}
+
 export interface VolumeFacts {
   readonly volume: number;
   readonly refusal?: DeviceRefusal;
@@ -105,6 +112,7 @@ export interface VolumeFacts {
   /** Milliseconds for which the oldest request to the disk has been under way. */
   readonly diskWait?: number;
   readonly blockDevice?: BlockDeviceFacts;
+  readonly missingBlockDevice?: MissingBlockDevice;
 }
 
 /** A `connect` with one of these flags, whose handshake has not ended yet. */

@@ -375,6 +375,7 @@ export const serverMessageSchema: Schema = {
           'badRead?': object({ offset: count, length: count }),
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
           'diskWait?': count,
+          'missingBlockDevice?': object({ node: text, reason: text, hasFailed: flag }),
           'blockDevice?': object({ node: text, driver: text, 'growsWhenClosed?': flag }),
         }),
       ),

@@ -10,6 +10,7 @@ import { type Case, type Finding, Weight } from './finding';
 import { hangingFindings } from './hanging-io';
 import { caseOf, type HostState, isStandby } from './host-state';
 import { lateGrowthFindings } from './late-growth';
+import { missingDeviceFindings } from './missing-block-device';
 import { nextStartFindings } from './next-start';
 import { keptDown, pacemakerFindings } from './pacemaker-findings';
 import { promotionFindings } from './promotion';
@@ -40,6 +41,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...badBlockFindings(subject),
     ...scrubFindings(subject),
     ...sectorSizeFindings(subject),
+    ...missingDeviceFindings(subject),
     ...lateGrowthFindings(subject),
     ...readerFindings(subject),
     ...promotionFindings(subject),

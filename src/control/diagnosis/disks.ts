@@ -134,7 +134,23 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
       id: 'not-attached',
       title: `disk has no meta-data${of}`,
       meaning: `The configured disk${of} has no DRBD meta-data: it is new, or it is the wrong disk.`,
-      steps: replaceSteps(subject, device),
+      ...(!hasGoodPeer(subject, volume) && {
+        data: 'No connected peer has UpToDate data either. If this resource has had data before, check the path of the disk first.',
+      }),
+      steps: hasGoodPeer(subject, volume)
+        ? replaceSteps(subject, device)
+        : [
+            {
+              where: `${subject.host}, if the disk is new to DRBD`,
+              command: inTurn(
+                drbdadm('create-md', volumeName(subject, device)),
+                drbdadm('adjust', resource.name),
+              ),
+              effect: 'writes meta-data, and brings the resource up',
+              loses: 'what is at the end of the disk, where the meta-data go',
+            },
+            askCluster(subject),
+          ],
     };
   const first = diskRemedy(refusal, subject.host);
   if (refusal?.kind === 'disk-full')

@@ -29,13 +29,17 @@ const changes: Readonly<Record<string, Words>> = {
   'resync-susp': (_, to) => (to === 'no' ? 'resync no longer suspended' : `resync suspended: ${to}`),
 };
 
+/** The log names the functions of the kernel module, as people search for them. */
+const inPlainWords = (text: string): string =>
+  text.replace(/^Local IO failed in [^.]+\./, 'An I/O error occurred on the local disk.');
+
 function lineWords(
   { text, peer = '', volume, isComplaint }: JournalLine,
   volumes: number,
 ): string | undefined {
   const of = volume === undefined || volumes < 2 ? '' : `volume ${volume}: `;
   if (isComplaint || text.startsWith('State change failed'))
-    return `${of}${peer === '' ? '' : `${peer}: `}${text}`;
+    return `${of}${peer === '' ? '' : `${peer}: `}${inPlainWords(text)}`;
   const told = [...text.matchAll(/([a-z_-]+)\( (.*?) -> (.*?) \)/g)].flatMap(
     ([, name = '', from = '', to = '']) => {
       const words = changes[name]?.(from, to, peer);

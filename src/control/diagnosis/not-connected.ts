@@ -27,6 +27,7 @@ export const LOST = /^conn\( Connected -> /;
 const DISCONNECTED_HERE = /^conn\( \w+ -> Disconnecting \).*\[disconnect\]/;
 /** The peer took the connection, and ended it before both had agreed. */
 const TURNED_AWAY = /^conn\( Connecting -> (?:NetworkFailure|BrokenPipe|TearDown) \)/;
+const NO_FEATURES = /^timeout while waiting for feature packet/;
 
 /** What each side may have that the other one lacks. */
 function apart(subject: Case, connection: ConnectionSnapshot): string {
@@ -256,8 +257,10 @@ function waiting(subject: Case, connection: ConnectionSnapshot): Finding {
   // A proxy, too, closes sockets that it has taken.
   const turnedAway =
     proxyHostOf(subject, connection) === undefined ? lastLine(events, TURNED_AWAY, about) : undefined;
-  const state =
-    turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
+  const isSlow = isLater(events, lastLine(events, NO_FEATURES, about), lastLine(events, CONNECTED, about));
+  const state = isSlow
+    ? `${peer} accepts connections, but does not begin the handshake within four times this host's ping-timeout. Its daemon may hang, or its socket-check-timeout or ping-timeout is longer: give both hosts the same values.`
+    : turnedAway !== undefined && isLater(events, turnedAway, lastLine(events, CONNECTED, about))
       ? `${peer} last answered at ${clock(turnedAway.at)}, but closed the connection during the handshake. Its log has the reason.`
       : silence(subject, connection);
   // A stored vote refuses a handshake without a word to this side.

@@ -169,10 +169,13 @@ function dataRefusalWords(
   }
 }
 
+/** The log names the kernel module's function. */
+const META_DATA_PLACES = /^(drbd_md_|__al_|bm_)/;
+
 export function deviceRefusalWords(refusal: DeviceRefusal): string {
   switch (refusal.kind) {
     case 'disk-error':
-      return `The disk gave an I/O error (in ${refusal.place}). See the kernel log for errors of the disk itself.`;
+      return `The disk gave an I/O error${META_DATA_PLACES.test(refusal.place) ? ' in its meta-data' : ''}. See the kernel log for errors of the disk itself.`;
     case 'disk-full':
       return `A write failed because there was no space left (ENOSPC): the file system or thin pool that holds ${refusal.paths} ran full.`;
     case 'disk-timeout':

@@ -2,7 +2,7 @@
  * The block devices of a host. They follow the engine's devices, one step after the other for each minor, and the
  * answers to requests wait for them: when `drbdadm up` returns the nodes are there, when `down` returns they are gone.
  */
-import { type BlockDeviceFacts } from '../../control/contract/refusals';
+import { type BlockDeviceFacts, type MissingBlockDevice } from '../../control/contract/refusals';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { type ExportedDevice, type ExportListener } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
@@ -208,6 +208,13 @@ export class BlockDevices implements ExportListener {
     if (served?.block.device === undefined) return undefined;
     const { node, driver, block, device } = served;
     return { node: node.path, driver, ...(block.size < device.size && { growsWhenClosed: true }) };
+  }
+
+  missing(minor: number): MissingBlockDevice | undefined {
+    const served = this.served.get(minor);
+    return served?.failure === undefined
+      ? undefined
+      : { node: served.node.path, reason: served.failure, hasFailed: true };
   }
 
   /** Who uses the devices at this moment. */

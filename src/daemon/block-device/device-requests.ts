@@ -241,7 +241,8 @@ export class DeviceRequests implements TransferServer {
   }
   /** Whom "held open by" names from now on. The pid of a mount is only that of some process that sees it. */
   nameOpener({ command, pid, mountPoint }: OpenerIdentity & Pick<Holder, 'mountPoint'>): void {
-    Object.assign(this.identity, { command, pid: mountPoint === undefined ? pid : 0 });
+    const mount = mountPoint && { command: `mount on ${mountPoint.replace(/\p{Cc}/gu, '?')}`, pid: 0 };
+    Object.assign(this.identity, mount || { command, pid });
   }
   /** For whom an earlier daemon had it open. */
   reopen(use: Use): void {

@@ -1,5 +1,9 @@
 /** What block devices read from the engine's state. */
-import { type BlockDeviceFacts, type ResourceFacts } from '../../control/contract/refusals';
+import {
+  type BlockDeviceFacts,
+  type MissingBlockDevice,
+  type ResourceFacts,
+} from '../../control/contract/refusals';
 import { DiskState, Role } from '../../control/contract/states';
 import { type Host } from '../../engine/host';
 import { type Device, type Resource } from '../../engine/model/objects';
@@ -33,12 +37,15 @@ export function withBlockDevices(
   host: Host,
   resources: readonly ResourceFacts[],
   devices: { facts(minor: number): BlockDeviceFacts | undefined } | undefined,
+  missing: (minor: number) => MissingBlockDevice | undefined,
 ): ResourceFacts[] {
   return resources.map((resource) => ({
     ...resource,
     volumes: resource.volumes.map((facts) => {
       const device = host.resources.get(resource.name)?.volume(facts.volume);
       const blockDevice = device && devices?.facts(device.minor);
+      const missingBlockDevice = device && missing(device.minor);
+      if (missingBlockDevice !== undefined) return { ...facts, missingBlockDevice };
       return blockDevice === undefined ? facts : { ...facts, blockDevice };
     }),
   }));

@@ -2,11 +2,19 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ioctl, ioctlSync } from '../../system/device-files';
+import { ioctl, ioctlSync, makeBlockNode } from '../../system/device-files';
 import { errorCode } from '../../control/program/system-error';
 import { checked } from '../../system/libc';
 import { blockIoctl } from '../../system/processor';
-import { deviceIoctl, devicePath, pageSettings, setReadOnly, tune, withOpen } from './kernel-device';
+import {
+  deviceIoctl,
+  devicePath,
+  numbersOf,
+  pageSettings,
+  setReadOnly,
+  tune,
+  withOpen,
+} from './kernel-device';
 
 const BLOCKS = '/sys/block';
 
@@ -55,6 +63,8 @@ async function attachToFree(file: string, backing: number, blockSize: number): P
   for (let tries = 1; ; tries++) {
     const free = await withOpen('/dev/loop-control', O_RDWR, (fd) => ioctl(fd, Request.GET_FREE));
     const loop = checked(free, 'ioctl GET_FREE', '/dev/loop-control');
+    // The /dev of a container does not follow the kernel.
+    if (!fs.existsSync(devicePath(loop))) makeBlockNode(devicePath(loop), 0o600, ...numbersOf(loop));
     const result = await withOpen(devicePath(loop), O_RDWR, (fd) => configure(fd, file, backing, blockSize));
     if (result === -EBUSY && tries < ATTACH_TRIES) continue;
     checked(result, 'ioctl CONFIGURE', devicePath(loop));

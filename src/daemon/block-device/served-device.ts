@@ -70,6 +70,8 @@ export class ServedDevice {
   readonly node: DeviceNode;
   /** One who has it open, a writer if there is one. */
   holder: Holder | undefined;
+  /** Why its block device could not be created. */
+  failure: string | undefined;
   takenAtLastLook = 0;
   /** Of its node, so far: tells whether there were any during a search for openers. */
   opens = 0;
@@ -142,7 +144,11 @@ export class ServedDevice {
     this.step(() => this.create());
   }
   private async create(): Promise<void> {
-    await this.block.start();
+    await this.block.start().catch((error: unknown) => {
+      this.failure = errorMessage(error);
+      throw error;
+    });
+    this.failure = undefined;
     this.node.linkResource(this.device.resourceName, this.device.volume);
     this.watchNode();
     await this.follow();

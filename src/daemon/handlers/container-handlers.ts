@@ -38,7 +38,7 @@ async function askContainer(directory: string, call: Call): Promise<HandlerEnd> 
   process.stderr.write(
     `udrbd-supervisor: no handler ${command} for ${resource}: the container with its configuration does not answer\n`,
   );
-  // As for a program that cannot be started.
+  // Only the container knows whether there is a handler, and resyncs must not depend on that container.
   return [0, 0];
 }
 

@@ -3,12 +3,15 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { shellStatus, startProgram } from '../../control/program/run-to-end';
+import { errorMessage } from '../../control/program/system-error';
 import { ConfiguredHandlers } from './configured-handlers';
 
 /** Programs started and not yet at an end. More only wait for each other's processor time. */
 const AT_A_TIME = 8;
 /** One that runs for longer than this waits for something, perhaps for what another one is to do: it does not count. */
 const BUSY_MS = 3000;
+/** The exit code of a shell for a program that it cannot start. */
+const NOT_FOUND = 127;
 
 /** What runs instead of `/sbin/drbdadm`, which may be the real one and knows nothing of this daemon. */
 export interface OwnHelper {
@@ -103,7 +106,18 @@ export class HandlerPrograms {
     if (!this.hasHandler(own, command, resourceName)) return [0, 0];
     const argv = [...(own === undefined ? [] : [process.execPath]), program, command, resourceName];
     const env = { ...environment, PATH: searchPath(environment['PATH'], own), ...own?.environment };
-    return new Promise((resolve) => this.inTurn((ended) => resolve(runHandler(argv, env).finally(ended))));
+    return new Promise<HandlerEnd>((resolve) =>
+      this.inTurn((ended) => resolve(runHandler(argv, env).finally(ended))),
+    ).catch((error: unknown) => this.notRun(command, resourceName, error));
+  }
+
+  /** A handler that is configured and has not run has failed: it may have been meant to save the disk before a resync. */
+  notRun(command: string, resourceName: string, error: unknown): HandlerEnd {
+    if (!this.hasHandler(this.ours, command, resourceName)) return [0, 0];
+    process.stderr.write(
+      `drbdd: cannot run the handler ${command} of ${resourceName}: ${errorMessage(error)}\n`,
+    );
+    return [NOT_FOUND, NOT_FOUND << 8];
   }
 
   /** Calls `start` when few enough are at work; it calls back at the end. */
@@ -126,13 +140,10 @@ export class HandlerPrograms {
   }
 }
 
-/** A program that cannot be started raises no objection; one that is killed has failed. */
+/** Rejects if the program cannot be started. One that is killed has failed. */
 async function runHandler(argv: readonly string[], env: NodeJS.ProcessEnv): Promise<HandlerEnd> {
-  try {
-    const child = startProgram(argv, { cwd: '/', env, stdio: ['ignore', 'ignore', 'inherit'] });
-    const { code = 0, signal } = await child.ended;
-    return signal === undefined ? [code, code << 8] : [shellStatus({ signal }), os.constants.signals[signal]];
-  } catch {
-    return [0, 0];
-  }
+  const child = startProgram(argv, { cwd: '/', env, stdio: ['ignore', 'ignore', 'inherit'] });
+  const { code = 0, signal, error } = await child.ended;
+  if (error !== undefined) throw error;
+  return signal === undefined ? [code, code << 8] : [shellStatus({ signal }), os.constants.signals[signal]];
 }

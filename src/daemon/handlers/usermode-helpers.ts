@@ -31,6 +31,6 @@ export class UsermodeHelpers implements Helpers {
     const { program } = this;
     const done = (end: HandlerEnd = [0, 0]): void => this.queue.later(() => waiter.onHelperDone(...end));
     if (program === 'disabled') done();
-    else this.runHandler(program, command, resourceName, environment).then(done, () => done());
+    else void this.runHandler(program, command, resourceName, environment).then(done);
   }
 }

@@ -48,6 +48,8 @@ export class FolderView {
   /** What the open files and folders show. */
   private readonly open = new Map<number, Buffer | readonly string[]>();
   private handles = 0;
+  /** How many it has had. */
+  requests = 0;
 
   private constructor(
     fd: number,
@@ -100,6 +102,7 @@ export class FolderView {
   }
 
   private take(request: ViewRequest): void {
+    this.requests++;
     const name = this.names[request.node] ?? '';
     switch (request.opcode) {
       case ViewOpcode.INIT: {

@@ -1,6 +1,6 @@
 /**
  * Serves a /proc that has /proc/drbd, for programs that look for the kernel module there. bin/with-proc-drbd starts it and
- * puts it over /proc for one program. It ends when it is unmounted.
+ * puts it over /proc for one program. It ends when it is unmounted, and unmounts itself when neither the daemon nor a user is left.
  */
 import fs from 'node:fs';
 import path from 'node:path';
@@ -39,6 +39,20 @@ async function keepReal(folder: string, name: string): Promise<void> {
   if (fs.readdirSync(name).length === 0) await bindMount(folder, name);
 }
 
+/** Milliseconds. */
+const LOOK = 3000;
+const MOUNTS = ['real', 'real-block', 'real-module', 'view', 'block', 'module'];
+
+function hasViewAsProc(pid: string): boolean {
+  try {
+    return /^udrbd-proc \/proc /m.test(fs.readFileSync(`/proc/${pid}/mounts`, 'latin1'));
+  } catch {
+    return false;
+  }
+}
+const isInUse = (): boolean =>
+  fs.readdirSync('/proc').some((name) => /^\d+$/.test(name) && hasViewAsProc(name));
+
 async function main(): Promise<void> {
   const directory = runDirectoryPath(process.env);
   // Beside the run directory, which is for its owner only: all users may read /proc/drbd.
@@ -60,12 +74,20 @@ async function main(): Promise<void> {
     names: () => fs.readdirSync(real, 'latin1'),
     target: (name: string) => fs.lstatSync(`${real}/${name}`, { throwIfNoEntry: false }) && `${real}/${name}`,
   };
-  await FolderView.mount(at('view'), behind, ownFiles(directory, real), end);
+  const view = await FolderView.mount(at('view'), behind, ownFiles(directory, real), end);
+  let requests = 0;
+  setInterval(() => {
+    // A program that is being started has just looked into the view, and has not mounted it yet.
+    const isIdle = requests === view.requests;
+    requests = view.requests;
+    if (isIdle && !isLoaded() && !isInUse())
+      void runToEnd(['flock', at('lock'), 'umount', '--lazy', ...MOUNTS.map(at)], {});
+  }, LOOK);
   // Who waits for it reads this line.
   fs.writeSync(1, 'ready\n');
 }
 
 main().catch((error: unknown) => {
-  fs.writeSync(2, `with-proc-drbd: ${error instanceof Error ? error.message : String(error)}\n`);
+  fs.writeSync(2, `${error instanceof Error ? error.message : String(error)}\n`);
   process.exitCode = 1;
 });

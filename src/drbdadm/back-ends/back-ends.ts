@@ -7,6 +7,8 @@ import { Patience, within } from '../execution/time-limits';
 
 /** What became of a call. */
 export interface CallResult {
+  /** It has succeeded only in part: what follows is done, and drbdadm fails at its end. */
+  readonly isIncomplete?: boolean;
   /** Exit status; 128 and more: killed by a signal; -1: nobody reads its output any more; 256: ran out of time with its messages suppressed. */
   readonly code: number;
   /** Standard error, if it was held. */

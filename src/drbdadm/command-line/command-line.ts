@@ -47,7 +47,12 @@ export type ParsedCommandLine =
       readonly warnings: readonly string[];
     }
   | { readonly kind: 'hidden-commands'; readonly warnings: readonly string[] }
-  | { readonly kind: 'failure'; readonly messages: readonly string[]; readonly exitCode: number };
+  | {
+      readonly kind: 'failure';
+      readonly messages: readonly string[];
+      readonly exitCode: number;
+      readonly unknownCommand?: string;
+    };
 
 /** What parsing has to ask the machine: files are tried as soon as their option is seen. */
 export interface CommandLinePort {
@@ -244,8 +249,10 @@ function finish(draft: Draft, words: Words, program: string): ParsedCommandLine 
   if (command === undefined) {
     const first = words.unknown[0];
     if (first === undefined) return { kind: 'help', warnings, complaint: 'No command specified' };
-    const message = whyNotOffered(program, [first]) ?? `${program}: Unknown command '${first}'`;
-    return { kind: 'failure', messages: [...warnings, message], exitCode: 1 };
+    const lacking = whyNotOffered(program, [first]);
+    if (lacking !== undefined) return { kind: 'failure', messages: [...warnings, lacking], exitCode: 1 };
+    const messages = [...warnings, `${program}: Unknown command '${first}'`];
+    return { kind: 'failure', messages, exitCode: 1, unknownCommand: first };
   }
   const bad = unsuitableOption(command, draft.longOptions);
   if (bad !== undefined) {

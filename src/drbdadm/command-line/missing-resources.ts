@@ -31,12 +31,24 @@ export function notForThisHost(config: Config): readonly string[] {
   return others.length === 0 ? [] : [`${config.file} is for ${list(hostsOf(others))}`];
 }
 
+/** A device where a resource is wanted. */
+export function deviceAdvice(config: Config, argument: string): readonly string[] {
+  if (!/^(\/dev\/|drbd\d+$)/.test(argument)) return [];
+  const minor = Number(/drbd(\d+)$/.exec(argument)?.[1]);
+  const owner = config.resources.find(({ me }) => me?.volumes.some((volume) => volume.minor === minor));
+  return [
+    `name the resource, not its device${owner === undefined ? '' : `: ${argument} belongs to '${owner.name}'`}`,
+  ];
+}
+
 /** An argument that is no resource of this host. */
 export function unknownNameAdvice(config: Config, argument: string): readonly string[] {
   const name = argument.split(/[:/]/, 1)[0] ?? '';
   const resource = config.resources.find((candidate) => candidate.name === name);
   if (resource !== undefined)
     return [`this host is ${config.nodeName}, ${name} is for ${list(hostsOf([resource]))}`];
+  const device = deviceAdvice(config, argument);
+  if (device.length > 0) return device;
   const names = config.resources.filter(({ ignore }) => !ignore).map((mine) => mine.name);
   const near = nearestWord(name, names);
   if (near !== undefined) return [`did you mean '${near}'?`];

@@ -1,4 +1,5 @@
 /** Runs a plan, or prints it (drbdadm.md section 5.3). */
+import { type CallRunner } from '../back-ends/back-ends';
 import { type Group, type Plan, type Step } from '../planning/plan';
 import { PlanPrinter } from './print-plan';
 import { ProgramEnd } from '../program-end';
@@ -26,6 +27,16 @@ async function doGroup(group: Group, plan: Plan, doSteps: DoSteps, settings: Run
 
 /** Does everything; the result is drbdadm's exit code. */
 export async function executePlan(plan: Plan, settings: ExecutionSettings): Promise<number> {
+  let isIncomplete = false;
+  const run: CallRunner = async (call, how) => {
+    const result = await settings.run(call, how);
+    isIncomplete ||= result.isIncomplete === true;
+    return result;
+  };
+  return (await doPlan(plan, { ...settings, run })) || Number(isIncomplete);
+}
+
+async function doPlan(plan: Plan, settings: ExecutionSettings): Promise<number> {
   const runner = new StepRunner(settings);
   const printer = new PlanPrinter(settings);
   const doSteps: DoSteps = settings.dryRun ? (steps) => printer.steps(steps) : (steps) => runner.steps(steps);

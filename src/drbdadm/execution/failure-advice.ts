@@ -1,4 +1,5 @@
 /** What to do about a back end's complaint: it knows devices and numbers, drbdadm knows what is configured. */
+import { NOT_CREATED } from '../../control/diagnosis/missing-block-device';
 import { type CallResult, type InProcessTool, runInProcess, type RunSettings } from '../back-ends/back-ends';
 import { type BackEndCall } from '../planning/plan';
 import { type TextOutput } from '../text-output';
@@ -19,7 +20,7 @@ const foundNoMetaData = (tool: BackEndCall['tool'], complaint: string, code: num
 
 /** The line below a complaint; undefined: it says all that is known. */
 export function failureAdvice(
-  { tool, resource }: BackEndCall,
+  { tool, resource, words }: BackEndCall,
   complaint: string,
   code: number,
 ): string | undefined {
@@ -38,7 +39,16 @@ export function failureAdvice(
       `  (drbdadm dump-md) swap the numbers of 'peer[${own}]' and of the section of that host, then drbdmeta restore-md`
     );
   if (foundNoMetaData(tool, complaint, code))
-    return `if the disk is new to DRBD, create its meta-data with 'drbdadm create-md ${resource}'`;
+    return `if the disk is new to DRBD, create its meta-data with 'drbdadm create-md ${resource}', then run 'drbdadm adjust ${resource}'`;
+  if (/^new-(minor|peer)$/.test(words[0] ?? '') && /exists already|already exists/.test(complaint))
+    return `${resource} is up already, at least in part: 'drbdadm adjust ${resource}' brings up what is missing`;
+  if (words[0] === 'primary' && complaint.includes('Need access to UpToDate data'))
+    return (
+      `'drbdadm why ${resource}' shows where the newest data are. If the resource is new, 'drbdadm primary --force ${resource}'\n` +
+      `  makes this disk the first copy, and overwrites the disks of the peers`
+    );
+  if (complaint.includes('please apply-al first'))
+    return `run 'drbdadm apply-al ${resource}', then repeat the command`;
   if (notUp.test(complaint))
     return `${resource} is configured and not up: 'drbdadm up ${resource}' starts it`;
   if (unknownMinor.test(complaint))
@@ -92,6 +102,8 @@ export async function runAdvised(
       ? await runInProcess(tool, call, settings, { ...world, ...heard })
       : await runInProcess(tool, call, { ...settings, output: heard }, world);
   const code = result.code === 0 && isVainWait(call, complaint) ? NOT_UP : result.code;
+  if (code === 0 && call.words[0] === 'new-minor' && complaint.includes(NOT_CREATED))
+    return { ...result, isIncomplete: true };
   if (code === 0 || !advises) return { ...result, code };
   const isV08 = foundNoMetaData(call.tool, complaint, code) && (await holdsV08(tool, call, settings, world));
   const advice = isV08 ? conversionAdvice(call.resource) : failureAdvice(call, complaint, code);

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { type OptionSpec } from '../../options/option-spec';
 import { commandSummaries } from './command-summaries';
-import { type CommandDescription } from '../command-line/command-table';
+import { type CommandDescription, commands } from '../command-line/command-table';
 import {
   type ExtraCommandLine,
   type ExtraCommandName,
@@ -83,17 +83,44 @@ function scopeText(command: CommandDescription): string {
   return parts.join(' ');
 }
 
+const OWN_OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  status: {
+    '--short': 'Print one line for each resource, problems first.',
+    '--watch': 'Keep the display current until you end it.',
+  },
+  why: {
+    '--cluster': 'Ask all hosts of the resource, over ssh, and print one plan for all of them.',
+    '--from ARCHIVE...': "Make that plan from archives that 'udrbd report' has written on each host.",
+    '--gone HOST': 'With --cluster or --from: plan without this host, which will not come back.',
+    '--keep HOST': "With --cluster or --from: where the data have diverged, keep this host's.",
+    '--json': 'Print JSON.',
+    '--check': 'Exit as a monitoring plugin does: 0 healthy, 1 degraded, 2 broken, 3 unknown.',
+  },
+};
+const ownOptionsText = (command: string): string =>
+  Object.entries(OWN_OPTIONS[command] ?? {})
+    .map(([option, description]) => `  ${option}\n${filled(description, '      ')}`)
+    .join('');
+
+/** In `help`, in place of the real tool's bare names. */
+export const commandsText = (): string =>
+  commands
+    .filter(({ level }) => level === 'normal')
+    .map(({ name }) => ` ${name.padEnd(21)}${commandSummaries[name] ?? ''}\n`)
+    .sort()
+    .join('');
+
 /** Behind `help COMMAND`. */
 export function explainCommand(command: CommandDescription, ownDirectory: string): string {
   const summary = commandSummaries[command.name] ?? '';
-  const options = optionsText(backEndSpecs(command.context), ownDirectory);
+  const options = optionsText(backEndSpecs(command.context), ownDirectory) + ownOptionsText(command.name);
   return `\n${filled(`${command.name}: ${summary}. ${scopeText(command)}`, '')}${options === '' ? '' : `\n${options}`}`;
 }
 
 /** Behind `help`. */
 export function moreCommandsText(): string {
-  const rows = (commands: readonly { readonly name: string; readonly summary: string }[]): string =>
-    commands.map(({ name, summary }) => ` ${name.padEnd(12)}${summary}\n`).join('');
+  const rows = (some: readonly { readonly name: string; readonly summary: string }[]): string =>
+    some.map(({ name, summary }) => ` ${name.padEnd(12)}${summary}\n`).join('');
   return `\nCOMMANDS FOR CONFIGURATIONS:\n${rows(extraCommands)}\nCOMMANDS THAT EXPLAIN WHAT RUNS:\n${rows(liveCommands.filter(({ name }) => name !== 'status'))}\n'drbdadm help COMMAND' explains a command and its options; see drbdadm(8).\n`;
 }
 
@@ -101,7 +128,7 @@ export function moreCommandsText(): string {
 export function extraHelp(program: string, name: string): string {
   const command = findDescription(name);
   if (command === undefined) return '';
-  return `\nUSAGE: ${program} [-c FILE] ${command.name} ${command.usage}\n\n${filled(`${command.name}: ${command.summary}.`, '')}`;
+  return `\nUSAGE: ${program} [-c FILE] ${command.name} ${command.usage}\n\n${filled(`${command.name}: ${command.summary}.`, '')}${ownOptionsText(name)}`;
 }
 
 /** Help that was asked for, or what is wrong with the options: the exit code. Undefined: the command is to be done. */

@@ -79,9 +79,10 @@ export function helpText(
   command: CommandDescription | undefined,
   complaint: string | undefined,
   more: string,
+  commandList = columns('normal'),
 ): string {
   const what = command?.name ?? 'COMMAND';
-  const body = command === undefined ? `\nCOMMANDS:\n${columns('normal')}` : commandOptionLines(command);
+  const body = command === undefined ? `\nCOMMANDS:\n${commandList}` : commandOptionLines(command);
   return (
     `\nUSAGE: ${program} ${what} [OPTION...] {all|RESOURCE...}\n\n` +
     `GENERAL OPTIONS:\n${generalOptionLines()}${body}\n` +

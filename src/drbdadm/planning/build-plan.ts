@@ -1,7 +1,12 @@
 /** From a parsed command line and a configuration to a plan. Spawns nothing, prints nothing. */
 import { type Outcome } from '../../config/load';
 import { shownText } from '../../language/diagnostic';
-import { noResourcesAdvice, notForThisHost, unknownNameAdvice } from '../command-line/missing-resources';
+import {
+  deviceAdvice,
+  noResourcesAdvice,
+  notForThisHost,
+  unknownNameAdvice,
+} from '../command-line/missing-resources';
 import { type Config, type Connection, type Resource, type Volume } from '../../config/model';
 import { actionSteps, diskMissing, moduleParameters, resourceNames, statusCall } from './actions';
 import { type AdjustContext, resourceNeedsAdjusting, scheduleAdjust, unadjustable } from '../adjust/adjust';
@@ -108,6 +113,13 @@ function pathScopes(planner: Planner, scope: Scope): readonly Scope[] {
   return connection.paths.filter((path) => !path.ignore).map((path) => ({ ...scope, path }));
 }
 
+const hasPeerWithDisk = (planner: Planner, scope: Scope): boolean =>
+  peersFor(planner, scope).some(
+    (connection) =>
+      connection?.peer?.volumes.some((volume) => volume.vnr === scope.volume?.vnr && hasDisk(volume)) !==
+      false,
+  );
+
 function volumeSteps(planner: Planner, scope: Scope, everything: boolean): readonly Step[] {
   const { command } = planner.line;
   if (command.needsDisk && scope.volume !== undefined && !hasDisk(scope.volume)) {
@@ -115,6 +127,10 @@ function volumeSteps(planner: Planner, scope: Scope, everything: boolean): reado
     if (everything || !reached) return [];
     return [{ kind: 'complain', lines: [diskMissing(command.name)], code: 10, ends: true }];
   }
+  if (command.name === 'verify' && planner.services.advises && !hasPeerWithDisk(planner, scope))
+    return [
+      complain([`${scope.resource.name}: nothing to verify: no chosen peer has a disk to compare with`], 10),
+    ];
   return peersFor(planner, scope).flatMap((connection) => {
     const inner = connection === undefined ? scope : { ...scope, connection };
     return pathScopes(planner, inner).flatMap((each) => actionSteps(command.name, each));
@@ -234,7 +250,7 @@ function planNamed(planner: Planner): void {
       return undefined;
     });
     if (selection.kind === 'end') {
-      end(planner, selection.lines, selection.code);
+      end(planner, [...selection.lines, ...advice(planner, deviceAdvice(config, argument))], selection.code);
       return;
     }
     if (selection.kind === 'unknown') {

@@ -81,8 +81,7 @@ function overview(states: readonly HostState[], columns: number): string {
 
 interface Told {
   readonly text: string;
-  /** Undefined: nothing is known. */
-  readonly resources: readonly ClusterAnswers[] | undefined;
+  readonly resources: readonly ClusterAnswers[];
 }
 
 function aboutCluster(resources: readonly ClusterAnswers[], request: WhyRequest, world: WhyWorld): Told {
@@ -107,8 +106,7 @@ async function fromDaemon(request: WhyRequest, world: WhyWorld, questions: HostQ
   const columns = widthFor(world.columns);
   const present = await questions.states(names);
   const elsewhere = questions.hasDaemon ? undefined : otherDriver(world.host.env);
-  if (elsewhere !== undefined && (isJson || source !== 'host')) throw new WhyError(elsewhere);
-  if (elsewhere !== undefined) return { text: filled(elsewhere, '', columns), resources: undefined };
+  if (elsewhere !== undefined) throw new WhyError(elsewhere);
   const unknown = names.find((name) => !present.some((state) => state.name === name));
   if (unknown !== undefined && source !== 'state')
     throw new WhyError(`'${unknown}' is neither configured nor running on this host.`);
@@ -141,7 +139,7 @@ export async function runWhy(request: WhyRequest, world: WhyWorld): Promise<numb
         ? aboutCluster(readReports(names), request, world)
         : await fromDaemon(request, world, questions);
     world.stdout(source === 'state' || request.isJson ? text : printable(text));
-    return isCheck ? exitCodes[resources === undefined ? 'unknown' : statusOf(resources)] : 0;
+    return isCheck ? exitCodes[statusOf(resources)] : 0;
   } catch (error) {
     if (!(error instanceof WhyError || error instanceof ControlError)) throw error;
     world.stderr(printable(`${error.message}\n`));

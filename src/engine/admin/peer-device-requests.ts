@@ -117,8 +117,10 @@ function whyNotResumed({ now }: PeerDevice): number {
 export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer): void {
   const { resource, device, connection } = peerDevice;
   if (connection.now.cstate !== ConnectionState.Connected) return answer(refuse(StateCode.NeedConnection));
-  // drbdadm also names nodes that are diskless by design. There is nothing to verify, and that is no error.
-  if (wantsBitmap(peerDevice) && !device.options.intentionalDiskless) {
+  if (device.options.intentionalDiskless)
+    return answer(refuse(StateCode.NoLocalDisk, 'This node is diskless. Run verify on a node with a disk.'));
+  // drbdadm also names peers that are diskless by design. There is nothing to verify, and that is no error.
+  if (wantsBitmap(peerDevice)) {
     if (device.now.disk < DiskState.Inconsistent) return answer(refuse(StateCode.NoLocalDisk));
     if (peerDevice.now.pdsk < DiskState.Inconsistent) return answer(refuse(StateCode.NoRemoteDisk));
   }
@@ -143,8 +145,7 @@ export function verify(peerDevice: PeerDevice, request: Verify, answer: Answer):
   changeClusterWide(resource, change, (code, infoTexts) => {
     // No verify has begun, so the next one continues where the last one ended.
     if (verifyOf(peerDevice) === former) setVerifyRange(peerDevice, verifyPosition, verifyStop);
-    const hint = 'This node is diskless, so nothing is verified. Run verify on a node with a disk.';
-    answer(refuse(code, ...(device.options.intentionalDiskless ? [hint] : infoTexts)));
+    answer(refuse(code, ...infoTexts));
   });
 }
 

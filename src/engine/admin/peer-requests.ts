@@ -54,6 +54,13 @@ function checkEncryption(host: HostState, options: NetOptions): ControlReply | u
   return reason === undefined ? undefined : invalid(reason);
 }
 
+function checkName({ connections }: Resource, name: string): ControlReply | undefined {
+  const refused = connectionNameRefusal(name);
+  if (refused !== undefined) return refuseWith(refused);
+  const isTaken = connections.some((other) => other.name === name);
+  return isTaken ? refuse(ErrorCode.AlreadyExists, 'name already exists') : undefined;
+}
+
 export function newPeer(resource: Resource, request: NewPeer, answer: Answer): void {
   const { peerNodeId } = request;
   const wrongId = peerNodeIdRefusal(resource, peerNodeId);
@@ -64,12 +71,8 @@ export function newPeer(resource: Resource, request: NewPeer, answer: Answer): v
   if (resource.devices.some(goesWithoutBitmap))
     return answer(invalid('Cannot add a peer while having a disk without an allocated bitmap'));
   const name = request.options._name ?? '';
-  const refused = connectionNameRefusal(name);
-  if (refused !== undefined) return answer(refuseWith(refused));
-  if (resource.connections.some((other) => other.name === name))
-    return answer(refuse(ErrorCode.AlreadyExists, 'name already exists'));
   const options = netOptions(request.options);
-  const wrong = checkNetOptions(resource.host, options);
+  const wrong = checkName(resource, name) ?? checkNetOptions(resource.host, options);
   if (wrong !== undefined) return answer(wrong);
   createConnection(resource, peerNodeId, name, options);
   answer(OK);
@@ -80,8 +83,13 @@ export function changeNetOptions(connection: Connection, request: ChangeNetOptio
   const { transport, loadBalancePaths } = connection.options;
   const given = { ...request.options, transport, 'load-balance-paths': loadBalancePaths };
   const options = netOptions(given, keptOptions(request, connection.options));
-  const wrong = checkNetOptions(host, options, connection) ?? checkRunning(connection, options);
+  const name = request.options._name || connection.name;
+  const wrong =
+    (name === connection.name ? undefined : checkName(connection.resource, name)) ??
+    checkNetOptions(host, options, connection) ??
+    checkRunning(connection, options);
   if (wrong !== undefined) return answer(wrong);
+  connection.name = name;
   connection.options = options;
   tuneStreams(connection);
   if (connection.now.cstate >= ConnectionState.Connected) {

@@ -29,6 +29,8 @@ export interface EstablishWaiter {
   onCannotEstablish(reason: string): void;
 }
 
+/** Tenths of a second. A peer with the default ping-timeout waits 2 s for our first packet, and would never connect. */
+const LONGEST_CHECK = 15;
 const KINDS = ['data', 'control'] as const;
 
 export function logTransport({ resource, name, options }: Connection, level: LogLevel, text: string): void {
@@ -143,7 +145,7 @@ export class EstablishStreams implements ConnectWaiter {
   private waitForCrossing(): void {
     const { socketCheckTimeout, pingTimeout } = this.connection.options;
     this.stage = 'checking';
-    this.setTimer((socketCheckTimeout || pingTimeout) * 100, () => {
+    this.setTimer((socketCheckTimeout || Math.min(pingTimeout, LONGEST_CHECK)) * 100, () => {
       this.dropDead();
       const { data, control } = this.held;
       if (data !== undefined && control !== undefined) {

@@ -242,7 +242,7 @@ export class Connection {
   constructor(
     readonly resource: Resource,
     readonly peerNodeId: number,
-    readonly name: string,
+    public name: string,
     public options: NetOptions,
   ) {}
 

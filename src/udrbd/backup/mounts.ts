@@ -118,7 +118,8 @@ export function usersText(runDirectory: string, openers: readonly DeviceOpener[]
     if (!places.has(mount.point)) places.set(mount.point, `mount ${mount.point}${where}`);
   }
   const others = openers.filter(
-    ({ command, minor }) => command !== 'mount' || !found.some(({ minors }) => minors.includes(minor)),
+    ({ command, minor }) =>
+      !/^mount( on |$)/.test(command) || !found.some(({ minors }) => minors.includes(minor)),
   );
   return listed([...places.values(), ...new Set(others.map(openerName))]);
 }
