@@ -29,7 +29,7 @@ function play(devices: string, script: string): string {
   const cwd = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-host-'));
   fs.chmodSync(cwd, 0o755);
   const env = { PATH: process.env.PATH, CLONE: path.resolve(__dirname, '../..'), DEVICES: devices };
-  const words = ['-mn', '--propagation', 'private', 'bash', '-c', HOST + script];
+  const words = ['-mn', '--propagation', 'private', 'bash', '--norc', '-c', HOST + script];
   const { stdout, stderr } = spawnSync('unshare', words, { cwd, env, encoding: 'utf8' });
   fs.rmSync(cwd, { recursive: true });
   return stdout + stderr;

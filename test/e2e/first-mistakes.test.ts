@@ -91,14 +91,14 @@ test('suspend-io works on a node that is being resynced', async () => {
   expect(await outcome(1, 'drbdadm suspend-io r0 && drbdadm resume-io r0')).toMatch(
     /^0 [^]*do not rely on a snapshot/,
   );
-  await must(0, 'drbdadm resume-sync r0:beta || true');
+  await must(0, 'drbdadm resume-sync r0:beta');
   await untilWell();
 });
 
 test('hosts with different ping-timeouts connect, and why names what keeps them apart', async () => {
   await must(1, 'drbdsetup net-options r0 0 --ping-timeout=5');
   await must(0, 'drbdadm disconnect r0:beta && drbdadm connect r0:beta');
-  await must(1, 'drbdadm wait-connect r0 --wfc-timeout=60');
+  await must(1, 'drbdsetup wait-connect-resource r0 --wfc-timeout=60');
   await must(
     0,
     'drbdadm disconnect r0:beta && drbdsetup net-options r0 1 --socket-check-timeout=60 && drbdadm connect r0:beta',

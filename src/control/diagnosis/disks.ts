@@ -95,6 +95,30 @@ function wasUnrelated({ events }: Case, volume: number): boolean {
   );
 }
 
+function withoutMetaData(subject: Case, device: DeviceSnapshot): Omit<Finding, 'weight'> {
+  const of = ofVolume(subject, device.volume);
+  const common = {
+    id: 'not-attached',
+    title: `disk has no meta-data${of}`,
+    meaning: `The configured disk${of} has no DRBD meta-data: it is new, or it is the wrong disk.`,
+  };
+  if (hasGoodPeer(subject, device.volume)) return { ...common, steps: replaceSteps(subject, device) };
+  const create: Step = {
+    where: `${subject.host}, if the disk is new to DRBD`,
+    command: inTurn(
+      drbdadm('create-md', volumeName(subject, device)),
+      drbdadm('adjust', subject.resource.name),
+    ),
+    effect: 'writes meta-data, and brings the resource up',
+    loses: 'what is at the end of the disk, where the meta-data go',
+  };
+  return {
+    ...common,
+    data: 'No connected peer has UpToDate data either. If this resource has had data before, check the path of the disk first.',
+    steps: [create, askCluster(subject)],
+  };
+}
+
 function diskless(subject: Case, device: DeviceSnapshot): Finding {
   const { events, configured, resource } = subject;
   const { volume } = device;
@@ -128,30 +152,7 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
         attach,
       ],
     };
-  if (stored === 'no-meta-data')
-    return {
-      ...common,
-      id: 'not-attached',
-      title: `disk has no meta-data${of}`,
-      meaning: `The configured disk${of} has no DRBD meta-data: it is new, or it is the wrong disk.`,
-      ...(!hasGoodPeer(subject, volume) && {
-        data: 'No connected peer has UpToDate data either. If this resource has had data before, check the path of the disk first.',
-      }),
-      steps: hasGoodPeer(subject, volume)
-        ? replaceSteps(subject, device)
-        : [
-            {
-              where: `${subject.host}, if the disk is new to DRBD`,
-              command: inTurn(
-                drbdadm('create-md', volumeName(subject, device)),
-                drbdadm('adjust', resource.name),
-              ),
-              effect: 'writes meta-data, and brings the resource up',
-              loses: 'what is at the end of the disk, where the meta-data go',
-            },
-            askCluster(subject),
-          ],
-    };
+  if (stored === 'no-meta-data') return { ...common, ...withoutMetaData(subject, device) };
   const first = diskRemedy(refusal, subject.host);
   if (refusal?.kind === 'disk-full')
     return {

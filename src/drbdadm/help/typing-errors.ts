@@ -21,8 +21,11 @@ export function droppedWordsText(program: string, { command, backEndTexts }: Com
     .map(({ text }) => text.split('=', 1)[0] ?? '')
     .filter((word) => !known.includes(word))
     .map((word) => {
-      const near = nearestWord(word, known);
-      return `${program}: '${word}' is ignored: it is no option of ${command.name}.${near === undefined ? '' : ` Did you mean '${near}'?`}\n`;
+      const near = nearestWord(
+        word.replace(/^-+/, ''),
+        known.map((name) => name.slice('--'.length)),
+      );
+      return `${program}: '${word}' is ignored: it is no option of ${command.name}.${near === undefined ? '' : ` Did you mean '--${near}'?`}\n`;
     })
     .join('');
 }
