@@ -287,13 +287,13 @@ async function makePlan(
   return { plan: buildPlan(line, config, services, { ...context, proxies }, nodeIdKnown), running };
 }
 
-/** Old forms are pointed out by the commands that apply or show the configuration, not by each look at the state. */
-const APPLYING = /^(up|adjust|create-md|dump|sh-nop)/;
+/** Old forms are not pointed out at each look at the state. */
+const LOOKING = /^(status|role|peer-role|cstate|dstate|wait-.*|sh-(?!nop).*)$/;
 
 /** The real tool accepts most of `syncer` without a word, because a modern section takes the same option: `check` tells. */
 function isQuiet({ id, severity, suggestion }: Diagnostic, command: string): boolean {
   if (id === 'legacy-syncer' && suggestion?.startsWith('disk {') === false) return true;
-  return id.startsWith('legacy-') && severity === 'warning' && !APPLYING.test(command);
+  return id.startsWith('legacy-') && severity === 'warning' && LOOKING.test(command);
 }
 
 /** Messages in the real tool's words; below each error, if wanted, the line it is about. */

@@ -69,8 +69,11 @@ withRealTool(
         const real = runReal(directory, node, ['-c', 'drbd.conf', ...words]);
         const own = await drbdadm(node, ['-c', ours, ...words]);
         compared += 1;
+        const onlyLooks = /^(status|role|[cd]state|sh-|wait-)/.test(command);
         expect(withoutAnnouncement(own.stderr)).toBe(
-          `${ours}:2: Warning: 'syncer { rate 100M; }' is deprecated, write 'disk { resync-rate 100M; }'.\n`,
+          onlyLooks
+            ? ''
+            : `${ours}:2: Warning: 'syncer { rate 100M; }' is deprecated, write 'disk { resync-rate 100M; }'.\n`,
         );
         lines.push(`${node} ${command}`);
         expect({ command, exit: own.exit, stdout: withoutNewCommands(own.stdout) }).toEqual({

@@ -146,7 +146,7 @@ test.each<readonly string[]>([
   ['drbdadm', '-c', 'drbd.conf', 'up', 'nobody'],
   ['drbdadm', '-c', 'wrong.conf', 'sh-resources'],
   ['drbdadm', '-c', 'drbd.conf', 'sh-nop', 'r\u00e4t'],
-  ['drbdadm', 'unknown'],
+  ['drbdadm', '--unknown'],
   ['drbdsetup', 'show'],
   ['drbdsetup', 'status', '--json'],
   ['drbdsetup', 'status', 'nobody'],

@@ -60,7 +60,7 @@ function drbdadmTakes([name = '', ...rest]: readonly string[]): boolean {
 const TAKES: Readonly<Record<string, (words: readonly string[]) => boolean>> = {
   udrbd: udrbdTakes,
   drbdadm: drbdadmTakes,
-  drbdsetup: ([name = '']) => findSetupCommand(name) !== undefined,
+  drbdsetup: ([name = '']) => name === 'proc-drbd' || findSetupCommand(name) !== undefined,
   'npm run': ([name = '', suite]) =>
     name in scripts && (name !== 'suite' || suite === undefined || suite in suites),
   'npx jest': (paths) => paths.every((name) => fs.existsSync(path.join(root, name))),
