@@ -85,6 +85,7 @@ const LONG_FILES = [
   'test/udrbd/disk-contents.test.ts',
   'test/udrbd/init.test.ts',
   'test/udrbd/join.test.ts',
+  'test/udrbd/mount-point.test.ts',
   'test/wire/recorded-streams.test.ts',
 ];
 

@@ -11,6 +11,7 @@ import { firewallWarnings } from '../join/firewall';
 import { hasPrimary } from '../join/first-use';
 import { type Installation, isIncluded } from '../join/install-resource';
 import { type Joining } from '../join/joining';
+import { whyUnprotected } from '../join/mount-point';
 import { membership, readCib } from '../join/pacemaker';
 import { describeLoading, refuseTakenIds, retryActions } from '../join/pacemaker-resources';
 import { dataBytes, describeContents, type DiskPlan } from '../join/plan-disk';
@@ -128,7 +129,8 @@ export async function survey(joining: Joining): Promise<Survey> {
   const isEmptySource = disk.steps.includes('declare-good') && disk.steps.includes('stamp-empty');
   const isUnconnected = state?.peers.every(({ isConnected }) => isConnected) !== true;
   const keepsDisk = isAttached && disk.steps.length === 0;
-  const warning = me.disk === undefined ? undefined : sparseWarning(me.disk, cluster.size);
+  const warnings =
+    me.disk === undefined ? [] : [sparseWarning(me.disk, cluster.size), whyUnprotected(cluster)];
   return {
     isInstalled: installation.installed !== undefined,
     isUp: state !== undefined,
@@ -139,7 +141,7 @@ export async function survey(joining: Joining): Promise<Survey> {
       ...[...setUp.services, ...retries(joining)].map(({ text }) => ({ text })),
     ],
     warnings: [
-      ...(warning === undefined ? [] : [warning]),
+      ...warnings.filter((warning) => warning !== undefined),
       ...(isUnconnected ? firewallWarnings(joining) : []),
     ],
     isUpToDate: state?.disk === DiskState.UpToDate,

@@ -1,24 +1,32 @@
 /** The file system on a resource that has never been used. */
 import fs from 'node:fs';
 import { DiskState } from '../../control/contract/states';
-import { besides } from '../cluster';
+import { besides, type Cluster } from '../cluster';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { contentsOf, looksUnused } from './disk-contents';
 import { deviceOf, type Joining } from './joining';
+import { formerFolder } from './mount-point';
 import { insist, run } from './programs';
 import { writeMark } from './put-file';
 import { type ResourceState } from './resource-state';
 import { emptyStamp } from './stamps';
 
-/** It begins as a copy of the folder that it will hide. */
-function makeFileSystem(device: string, folder: string): void {
-  const { uid, gid, mode } = fs.statSync(folder);
+/** It begins as a copy of what its mount point had. */
+function makeFileSystem({ name }: Cluster, device: string, folder: string): void {
+  const { uid, gid } = fs.statSync(folder);
+  const { files, mode } = formerFolder(name, folder);
   const owner = uid + gid === 0 ? '' : `,root_owner=${uid}:${gid}`;
-  const copy = fs.readdirSync(folder).length === 0 ? [] : ['-d', folder];
+  const copy = fs.readdirSync(files).length === 0 ? [] : ['-d', files];
   run('mkfs.ext4', '-q', '-E', `nodiscard${owner}`, ...copy, device);
-  if ((mode & 0o7777) !== 0o755)
-    run('debugfs', '-w', '-R', `set_inode_field / mode 0${mode.toString(8)}`, device);
+  if (mode !== 0o755)
+    run(
+      'debugfs',
+      '-w',
+      '-R',
+      `set_inode_field / mode 0${(fs.constants.S_IFDIR | mode).toString(8)}`,
+      device,
+    );
 }
 
 /** This disk was empty when it joined, is UpToDate, and shows no sign of use. */
@@ -55,7 +63,7 @@ export async function makeFileSystemIfNone(
       // Only now can nobody else write.
       if (hasNone()) {
         writeMark(begun);
-        makeFileSystem(device, folder);
+        makeFileSystem(joining.cluster, device, folder);
       }
     } finally {
       await insist('drbdadm', 'secondary', name);

@@ -16,6 +16,7 @@ import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { makeFileSystemIfNone } from './file-system';
 import { deviceOf, type Joining } from './joining';
+import { mountPointActions } from './mount-point';
 import { loadResources } from './pacemaker-resources';
 import { insist, run } from './programs';
 import { startReactor } from './reactor';
@@ -67,6 +68,7 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
       `${name} ${state === undefined ? 'was taken down' : `cannot be used; 'drbdadm why ${name}' says why`}`,
     );
   if (mount === undefined) return;
+  for (const action of mountPointActions(cluster)) action.run();
   const isInUse = manager === undefined && hasPrimary(state) && !state.isPrimary;
   if (!isInUse && !isMountedHere(joining)) {
     await makeFileSystemIfNone(joining, mount, state);

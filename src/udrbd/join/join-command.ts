@@ -10,7 +10,8 @@ import { absentPeers } from './check-peers';
 import { goOn, stillUp, whatIsLeft } from './finish';
 import { firewallWarnings } from './firewall';
 import { beginUse } from './first-use';
-import { joiningOf } from './joining';
+import { type Joining, joiningOf } from './joining';
+import { whyUnprotected } from './mount-point';
 import { lockChange, lockStep } from './node-locks';
 import { resourceState, stateWhen } from './resource-state';
 import { planSetUp } from './set-up';
@@ -20,6 +21,9 @@ interface JoinOptions {
   readonly wait?: string;
   readonly background?: boolean;
 }
+
+const warningsOfNode = ({ cluster, me }: Joining): string[] =>
+  me.disk === undefined ? [] : [whyUnprotected(cluster)].filter((warning) => warning !== undefined);
 
 async function join(file: string, options: JoinOptions): Promise<void> {
   const seconds = options.wait === undefined ? undefined : wholeNumber('--wait', options.wait, 0, 86400);
@@ -36,6 +40,7 @@ async function join(file: string, options: JoinOptions): Promise<void> {
   const locks = [await lockChange(`'udrbd join' (process ${process.pid})`), await lockStep()];
   (await planSetUp(joining)).carryOut();
   for (const lock of locks) fs.closeSync(lock);
+  for (const warning of warningsOfNode(joining)) say(1, `Warning: ${warning}`);
   if (seconds !== undefined)
     await stateWhen(
       name,

@@ -8,6 +8,7 @@ import { type Action, actionIf } from './action';
 import { backupActions, hasBackupUnits } from './backup-timer';
 import { missingAgent } from './drbd-agent';
 import { deviceOf, hasUnits, type Joining } from './joining';
+import { mountPointActions } from './mount-point';
 import { planPacemaker, type Stage } from './pacemaker';
 import { ask, enableAndStart, isActive, isEnabled, isInstalled, run } from './programs';
 import { planReactor } from './reactor';
@@ -123,6 +124,12 @@ function handOver(joining: Joining): Action[] {
   ];
 }
 
+/** The leader of a `join` may wait long for the others. Its applications keep their files until it makes the file system. */
+function protectMountPoint({ cluster, me, leader, isByHand }: Joining, { isStarting }: Stage): Action[] {
+  const waits = isByHand === true && me === leader && isStarting;
+  return waits || me.disk === undefined ? [] : mountPointActions(cluster);
+}
+
 /** What is to be done once the resource is up. */
 export function planServices(joining: Joining, stage: Stage & { isMoved: boolean }): Action[] {
   const { cluster, me } = joining;
@@ -135,6 +142,7 @@ export function planServices(joining: Joining, stage: Stage & { isMoved: boolean
     ...backupActions(joining),
     // A tiebreaker runs no services; Pacemaker needs its vote as well.
     ...(me.disk === undefined ? [] : handOver(joining)),
+    ...protectMountPoint(joining, stage),
     ...(manager === 'pacemaker' ? planPacemaker(joining, stage) : []),
     ...(manager === 'reactor' && me.disk !== undefined ? planReactor(joining) : []),
   ];

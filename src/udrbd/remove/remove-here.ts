@@ -16,6 +16,7 @@ import { backgroundLog } from '../join/first-use';
 import { includeLine } from '../join/install-resource';
 import { deviceOf, hasUnits, mountsOf } from '../join/joining';
 import { APPLIED } from '../join/kept-files';
+import { releaseMountPoint } from '../join/mount-point';
 import { membership, stopOwnCluster } from '../join/pacemaker';
 import { isSameDisk } from '../join/plan-disk';
 import { wipeData, wipeMetaData } from '../join/prepare-disk';
@@ -242,5 +243,6 @@ export function removeHere(wanted: Cluster, deleteData: boolean, isAlone = false
     run('systemctl', 'stop', unit, unit.replace(/target$/, 'service'));
   run('drbdsetup', 'down', cluster.name);
   if (deleteData && me?.disk !== undefined) erase(me.disk);
+  releaseMountPoint(cluster.name, deleteData && !isAlone && isNamedIn(wanted));
   uninstall(installed);
 }
