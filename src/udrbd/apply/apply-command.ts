@@ -150,7 +150,8 @@ async function carryOut(jobs: readonly Job[], holder: string, command: string): 
   ): Promise<void> => {
     for (const { node, step, ...details } of steps) {
       const request = requestFor(subject, node, step, authority);
-      await tellNode({ ...request, ...details, leader: plan.leader, hasCluster, holder }, command);
+      const { leader, hasSource = false } = plan;
+      await tellNode({ ...request, ...details, leader, hasSource, hasCluster, holder }, command);
     }
   };
   const trusting = ({ subject: { companions, looks }, plan }: Job): PlannedStep[] =>

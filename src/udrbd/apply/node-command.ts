@@ -67,6 +67,7 @@ async function carryOut(request: NodeRequest, step: Step): Promise<Found | void>
     ...file,
     corosync,
     hasCluster,
+    hasSource: request.hasSource,
     file: `${cluster.name}.res`,
     companions: (suffix: string) => companions[suffix],
   };

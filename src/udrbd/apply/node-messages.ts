@@ -53,6 +53,7 @@ export interface Request {
   /** As in join/joining.ts. */
   readonly corosync?: string | undefined;
   readonly hasCluster?: boolean;
+  readonly hasSource?: boolean;
 }
 
 export interface NodeRequest extends Request {

@@ -18,6 +18,8 @@ export interface PlannedStep {
 export interface ApplyPlan {
   readonly leader: string;
   readonly lines: PlanLines;
+  /** A node has the data, so a new disk gets a full sync. */
+  readonly hasSource?: boolean;
   readonly warnings: readonly string[];
   /** Until all nodes are connected and UpToDate; and what follows. */
   readonly setUp: readonly PlannedStep[];
@@ -366,6 +368,7 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
   return {
     leader: leader.name,
     lines,
+    hasSource: members.some(({ hasData }) => hasData),
     warnings: [
       ...nodes.flatMap(({ name, warnings }) => warnings.map((text) => `${name}: ${text}`)),
       ...(leader.ofManager?.warnings ?? []),

@@ -58,11 +58,33 @@ function isZero(fd: number, bytes: number, limit: number): boolean {
   return true;
 }
 
-/** Before the meta-data. A file is read whole, unless it has no blocks at all; a block device of more than 1 GiB is sampled. */
+const SAMPLED_BEYOND = 1024 * MIB;
+
+/** `isEmpty` reads only samples of such a disk. */
+export const isSampled = ({ isFile, bytes }: DiskContents): boolean => !isFile && bytes > SAMPLED_BEYOND;
+
+/** Reads all that lies before the meta-data. The offset of the first MiB that is not zero; undefined if there is none. */
+export function findData(
+  disk: string,
+  { bytes, metaData }: DiskContents,
+  onRead: (bytes: number) => void,
+): number | undefined {
+  const [buffer, zeroes, end] = [Buffer.alloc(MIB), Buffer.alloc(MIB), metaData[0]?.start ?? bytes];
+  return withDisk(disk, (fd) => {
+    for (let at = 0; at < end;) {
+      const count = fs.readSync(fd, buffer, 0, Math.min(MIB, end - at), at);
+      if (count === 0 || !buffer.subarray(0, count).equals(zeroes.subarray(0, count))) return at;
+      onRead((at += count));
+    }
+    return undefined;
+  });
+}
+
+/** Before the meta-data. A file is read whole, unless it has no blocks at all. */
 export function isEmpty(disk: string, { isFile, bytes, kinds, metaData }: DiskContents): boolean {
   const end = metaData[0]?.start ?? bytes;
   const hasNoData = (fd: number): boolean =>
-    (isFile && fs.fstatSync(fd).blocks === 0) || isZero(fd, end, isFile ? end : 1024 * MIB);
+    (isFile && fs.fstatSync(fd).blocks === 0) || isZero(fd, end, isFile ? end : SAMPLED_BEYOND);
   return kinds.length === 0 && withDisk(disk, hasNoData);
 }
 

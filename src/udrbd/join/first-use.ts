@@ -36,7 +36,8 @@ export function areAllDisksEmpty({ cluster, me }: Joining, state: ResourceState)
   const isEmpty = ({ id, isConnected, disk, uuids }: PeerState): boolean =>
     isConnected &&
     disk === DiskState.Inconsistent &&
-    (uuids === undefined || (uuids[0] === UUID_JUST_CREATED && uuids[1] === emptyStamp(cluster, id)));
+    uuids?.[0] === UUID_JUST_CREATED &&
+    uuids[1] === emptyStamp(cluster, id);
   return (
     state.isJustCreated &&
     state.historyUuids.includes(emptyStamp(cluster, me.id)) &&

@@ -19,6 +19,8 @@ interface Source extends ClusterFile {
   readonly corosync?: string | undefined;
   /** The set-up of another resource will make this node a member of the Pacemaker cluster. */
   readonly hasCluster?: boolean | undefined;
+  /** `apply` has seen a node that has the resource's data. */
+  readonly hasSource?: boolean | undefined;
   /** By `join`: it is the administrator who sees to it that all nodes get the same edits. */
   readonly isByHand?: boolean;
 }

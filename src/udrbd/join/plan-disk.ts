@@ -54,14 +54,14 @@ export function describeContents({ kinds, metaData }: DiskContents): string {
   return [...data, ...(metaData.length === 0 ? [] : ['DRBD meta-data'])].join(' and ') || 'data';
 }
 
-function refuseData({ cluster, me }: Joining, disk: Disk): never {
+export function refuseData({ cluster, me }: Joining, disk: Disk, what = describeContents(disk)): never {
   const erase = disk.isFile
     ? cluster.size === undefined
       ? 'create the file again'
       : `rm ${shellWord(disk.path)}`
     : `blkdiscard -z -f ${shellWord(disk.path)}`;
   throw new SetupError(
-    `${disk.path} holds ${describeContents(disk)}. Nothing was changed. Say which node has the data to keep, the same on every node:\n` +
+    `${disk.path} holds ${what}. Nothing was changed. Say which node has the data to keep, the same on every node:\n` +
       `  --data-on ${me.name}\tthis disk is copied over the others\n` +
       '  --data-on OTHER\tthis disk is overwritten\n' +
       `If no node has data to keep, empty the disk (${erase}) and repeat this command.`,

@@ -11,6 +11,7 @@ import { holdOn, stopOwnCluster } from './pacemaker';
 import { type DiskPlan, planDisk } from './plan-disk';
 import { prepareDisk } from './prepare-disk';
 import { run } from './programs';
+import { provenEmpty } from './prove-empty';
 import { writeMark } from './put-file';
 import { resourceState, type ResourceState } from './resource-state';
 import { missingUnitNotes, planServices } from './services';
@@ -70,11 +71,12 @@ export async function planSetUp(
       throw new SetupError(
         `TLS changes only on a new connection. 'udrbd apply' renews one at a time; or run 'drbdadm disconnect ${cluster.name}' first.`,
       );
+    const proven = provenEmpty(joining, disk, joining.hasSource === true || state?.hasGoodData === true);
     writeMark(mark);
     // Corosync cannot change its address while it runs.
     if (isMoved) stopOwnCluster(cluster);
     install(installation);
-    prepareDisk(joining, disk);
+    prepareDisk(joining, proven);
     // A growth was cut short (apply/grow.ts). adjust would finish it by a resync, which can cost quorum.
     adjust(joining, state?.isSizeFixed === true && !disk.steps.includes('detach'));
     for (const action of services) action.run();
