@@ -1,6 +1,8 @@
 /** An administrator who reads nothing but the text of `drbdadm why --cluster`, and does what it says. */
 import { Role } from '../../src/control/contract/states';
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { chooseKeeper } from '../../src/control/diagnosis/cluster/choose-keeper';
+import { type ClusterPlan, planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { ClusterView } from '../../src/control/diagnosis/cluster/cluster-view';
 import { generationOf } from '../../src/control/diagnosis/cluster/generations';
 import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
 import { Weight } from '../../src/control/diagnosis/finding';
@@ -92,7 +94,16 @@ class Administrator {
     const silent = nodes
       .filter(({ machine }) => !machine.alive)
       .map(({ name }) => ({ host: name, problem: 'no route to host' }));
-    const plan = planCluster(RESOURCE, hosts, silent, { gone: this.gone, keep: undefined });
+    const planFor = (keep?: string): ClusterPlan =>
+      planCluster(RESOURCE, hosts, silent, { gone: this.gone, keep });
+    const asked = planFor();
+    // All disks here are this resource's own, so the rules for a split brain choose well.
+    const present = new ClusterView(
+      RESOURCE,
+      hosts.filter(({ host }) => !this.gone.includes(host)),
+    );
+    const isAskedToChoose = asked.notes.some((note) => note.startsWith('Nothing shows which data'));
+    const plan = isAskedToChoose ? planFor(chooseKeeper(present)?.keeper.host) : asked;
     const text = clusterText({ name: RESOURCE, hosts, silent }, plan, '', Infinity);
     if (stepsIn(text).length !== plan.steps.length) throw new Error(`steps cannot be read from:\n${text}`);
     for (const [step, host] of text.matchAll(

@@ -147,7 +147,14 @@ test.each([
   cluster.world.run(SETTLE);
   // The host that compares the UUIDs first may refuse before the other one has seen them.
   expect(cluster.nodes.map(overview).join()).toMatch(wanted);
-  expect(adviceFor(cluster).notes[0]).toMatch(note);
+  const { notes, steps } = adviceFor(cluster);
+  expect(notes[0]).toMatch(note);
+  // Either of two unrelated disks may be the wrong one.
+  const isUnrelated = line.includes('create-md');
+  expect([steps.length === 0, /why --cluster r0 --keep HOST/.test(notes.join())]).toEqual([
+    isUnrelated,
+    isUnrelated,
+  ]);
 });
 
 test.each([

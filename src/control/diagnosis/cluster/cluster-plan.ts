@@ -58,12 +58,13 @@ function newestNote(view: ClusterView, isComplete: boolean): readonly string[] {
 const OTHERWISE =
   'No step that gives up data is offered until every disk has been seen. For a host that will not come back, add --gone HOST.';
 
+const areUnrelated = (view: ClusterView, pair: ClusterView['pairs'][number]): boolean =>
+  view.haveDiverged(...pair) && view.unrelatedVolumes(...pair).length > 0;
+
 function divergenceNotes(view: ClusterView): readonly string[] {
   const note = (isUnrelated: boolean, title: string, what: string): readonly string[] => {
     const pairs = view.pairs
-      .filter(
-        (pair) => view.haveDiverged(...pair) && view.unrelatedVolumes(...pair).length > 0 === isUnrelated,
-      )
+      .filter((pair) => view.haveDiverged(...pair) && areUnrelated(view, pair) === isUnrelated)
       .map(([one, other]) => `${one.host} and ${other.host}`);
     return pairs.length === 0 ? [] : [`${title}: ${pairs.join('; ')} ${what}.`];
   };
@@ -73,11 +74,22 @@ function divergenceNotes(view: ClusterView): readonly string[] {
   ];
 }
 
+/** No state tells which of two unrelated disks is the right one: even a Primary may have got another resource's disk. */
+function keeperOf(view: ClusterView, keep: HostState | undefined): ReturnType<typeof chooseKeeper> {
+  if (keep !== undefined) return { keeper: keep, because: 'you have chosen it' };
+  return view.pairs.some((pair) => areUnrelated(view, pair)) ? undefined : chooseKeeper(view);
+}
+
+const askForKeeper = ({ name }: ClusterView): string =>
+  'Nothing shows which data are the right ones, so no disk is overwritten until you say so. If a host has the wrong disk, as when two disks have swapped their names, give it the right one. ' +
+  `Else name the host whose data you want to keep: drbdadm why --cluster ${name} --keep HOST`;
+
 function divergencePlan(view: ClusterView, isComplete: boolean, keep: HostState | undefined): ClusterPlan {
   const split = divergenceNotes(view);
   const steps = bringUpApart(view);
-  const choice = keep === undefined ? chooseKeeper(view) : { keeper: keep, because: 'you have chosen it' };
-  if (steps.length > 0 || !isComplete || choice === undefined) return { notes: split, steps };
+  const choice = keeperOf(view, keep);
+  if (steps.length > 0 || !isComplete) return { notes: split, steps };
+  if (choice === undefined) return { notes: [...split, askForKeeper(view)], steps };
   const { keeper, because } = choice;
   const readers = closeReaders(view);
   const tests = testHandshakes(view, keeper);
@@ -124,7 +136,7 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
     return subject === undefined ? [] : restartSteps(subject).map((step) => ({ ...step, where: host.host }));
   });
   const only = (steps: readonly PlanStep[]): ClusterPlan => ({ notes: [], steps });
-  const keeper = isComplete && view.hasDiverged ? (keep ?? chooseKeeper(view)?.keeper) : undefined;
+  const keeper = isComplete && view.hasDiverged ? keeperOf(view, keep)?.keeper : undefined;
   const urgent = [...withdrawDiscards(view, keeper), ...restarts];
   if (urgent.length > 0) return only(urgent);
   const hanging = hangingSteps(view);
