@@ -86,6 +86,7 @@ const LONG_FILES = [
   'test/udrbd/init.test.ts',
   'test/udrbd/join.test.ts',
   'test/udrbd/mount-point.test.ts',
+  'test/udrbd/two-nodes.test.ts',
   'test/udrbd/used-block-device.test.ts',
   'test/wire/recorded-streams.test.ts',
 ];

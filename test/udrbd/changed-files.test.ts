@@ -191,6 +191,18 @@ describe.each(['80f28fd7', 'b190ca9c'])('a file of %s', (release) => {
   });
 });
 
+test("two nodes of 0.2 get today's fencing, unless they have their own; a later removal of it stays", () => {
+  const { cluster } = first('ab');
+  const old = read(resourceFile(cluster, false));
+  const next = changed(old, {});
+  expect(checksumOf(next.text)).toBe(checksumOf(resourceFile(next.cluster)));
+  expect(next.text).toMatch(/boots alone[^]*fencing resource-only;[^]*fence-peer "exit 5";/);
+  const own = changed(edited(old, 'protocol C;', 'protocol C; fencing resource-and-stonith;'), {});
+  expect(own.text).not.toMatch(/boots alone|resource-only|fence-peer/);
+  expect(changed(edited(next, 'fencing resource-only;', ''), {}).text).not.toContain('resource-only');
+  expect(changed(next, { node: [node('c')] }).text).not.toMatch(/boots alone|fenc|handlers/);
+});
+
 test("the managers' files keep their edits, and get the new nodes", () => {
   const { cluster } = first('abc', { manager: 'pacemaker', mount: '/srv' });
   const edit = (text = ''): string =>

@@ -7,7 +7,7 @@ import { type ClusterFile, clusterOfText } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { keyOf, resourceIn, type Statement } from '../statements';
 import { pingOptions } from '../timeouts';
-import { resourceFile, TWO_NODES } from './resource-file';
+import { LONE_BOOT, resourceFile, TWO_NODES } from './resource-file';
 
 interface Edit {
   readonly start: number;
@@ -101,15 +101,22 @@ function edited(source: string, edits: readonly Edit[]): string {
 /** The text of `former`, changed so that it describes `cluster`. The notes are left to file-history.ts. */
 export function withCluster(former: ClusterFile, cluster: Cluster): string {
   const mine = resourceOf(toBytes(former.text.replaceAll('\r\n', '\n')));
-  const written = (one: Cluster): Placed => resourceOf(toBytes(resourceFile(one)));
+  const written = (one: Cluster, waits: boolean): Placed => resourceOf(toBytes(resourceFile(one, waits)));
+  const hasWaited = former.cluster.nodes.length < 3 && former.text.includes(LONE_BOOT);
+  // Fencing of the user's own stays as it is.
+  const isFenced = childrenOf(mine)
+    .flatMap(childrenOf)
+    .some((one) => /^(fencing|fence-peer)$/.test(keyOf(one)));
+  const waits = cluster.nodes.length < 3 && (hasWaited || !isFenced);
   // An unedited file of an earlier release has no options of the user's, and gets those of today.
   const isAllOfInit = !hasHistory(former.text) && !isHandEdited(former);
-  const base = written(former.cluster);
-  const edits = merge(isAllOfInit ? withComments(mine, base) : base, written(cluster), mine);
-  const text = fromBytes(edited(mine.source, edits));
+  const base = written(former.cluster, hasWaited);
+  const edits = merge(isAllOfInit ? withComments(mine, base) : base, written(cluster, waits), mine);
+  const text = fromBytes(edited(mine.source, edits)).replace(`# ${LONE_BOOT}\n`, '');
   const warning = ['', ...TWO_NODES].map((line) => `# ${line}`.trimEnd()).join('\n');
   if (cluster.nodes.length > 2) return text.replace(`${warning}\n`, '');
-  return text.includes(warning) ? text : text.replace(/^# Resource .*\n/m, `$&${warning}\n`);
+  const warned = text.includes(warning) ? text : text.replace(/^# Resource .*\n/m, `$&${warning}\n`);
+  return waits ? warned.replace(`${warning}\n`, `$&# ${LONE_BOOT}\n`) : warned;
 }
 
 /** `mine` as init would have written it: without comments that `written` does not have. */

@@ -34,7 +34,7 @@ import { withCluster, withOption, withTimeouts } from './edit-resource-file';
 import { freeNumbers } from './free-numbers';
 import { changedManagerFiles } from './manager-files';
 import { changedCluster, newCluster, onSameNodes } from './plan-cluster';
-import { resourceFile, TWO_NODES } from './resource-file';
+import { PEER_IS_UNREACHABLE, resourceFile, TWO_NODES } from './resource-file';
 
 function formerFile(file: string): ClusterFile {
   const former = readCluster(file);
@@ -135,8 +135,12 @@ function extentsOf(text: string, { name }: Cluster): number {
   return Math.max(0, ...values.map((value) => parseSize(value) ?? 0));
 }
 
-const withOptions = (text: string, { option = [] }: InitArguments, cluster: Cluster): string =>
-  option.reduce((all, one) => withOption(all, one, cluster), text);
+function withOptions(text: string, { option = [] }: InitArguments, cluster: Cluster): string {
+  // Under a policy of the user's, init's handler would claim a fencing that has not happened.
+  const hasOwnPolicy = option.some((one) => /^(\w+\.)?fencing=/.test(one));
+  const removals = hasOwnPolicy && text.includes(`"${PEER_IS_UNREACHABLE}"`) ? ['fence-peer='] : [];
+  return [...removals, ...option].reduce((all, one) => withOption(all, one, cluster), text);
+}
 
 /** A new resource gets the activity log that its al-extents need, whether init or `--option` has set them. */
 function withLog(cluster: Cluster, given: InitArguments): Cluster {

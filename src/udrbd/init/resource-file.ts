@@ -12,6 +12,12 @@ export const TWO_NODES = [
   "apart (split brain), one side's writes have to be discarded. A third machine needs no disk to prevent that.",
 ];
 
+/** It also tells the files that have these options from those of 0.2. */
+export const LONE_BOOT = "A node that boots alone waits for its peer, or for 'drbdadm primary --force'.";
+
+/** In DRBD, 5 means that the peer is out of reach. It then counts as Outdated only if the own disk is UpToDate. */
+export const PEER_IS_UNREACHABLE = 'exit 5';
+
 const indented = (lines: readonly string[]): string[] => lines.map((line) => (line ? `    ${line}` : ''));
 const section = (head: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : ['', `${head} {`, ...indented(lines), '}'];
@@ -80,7 +86,7 @@ function pings({ timeouts, manager }: Cluster): string[] {
   ];
 }
 
-function netOptions(cluster: Cluster): string[] {
+function netOptions(cluster: Cluster, waitsForPeer: boolean): string[] {
   const { nodes, secret = '', tls } = cluster;
   return [
     '# A write is complete when every connected disk has it.',
@@ -96,6 +102,12 @@ function netOptions(cluster: Cluster): string[] {
     '# Connecting takes 0.1 seconds, not 0.5: I/O pauses that long when drbdd is restarted.',
     'socket-check-timeout 1;',
     ...pings(cluster),
+    ...(waitsForPeer
+      ? [
+          '# After a boot the disk is not UpToDate until the peer is seen, unless that is known to be behind.',
+          'fencing resource-only;',
+        ]
+      : []),
     ...(nodes.length < 3
       ? []
       : [
@@ -124,7 +136,12 @@ function hostSection(node: ClusterNode): string[] {
   ]);
 }
 
-export function resourceFile(cluster: Cluster): string {
+const PEER_HANDLER = [
+  '# A node that has lost its peer while it was UpToDate may go on without it. This switches no machine off.',
+  `fence-peer "${PEER_IS_UNREACHABLE}";`,
+];
+
+export function resourceFile(cluster: Cluster, waitsForPeer = cluster.nodes.length < 3): string {
   const { name, nodes } = cluster;
   const body = [
     '# What you mount, on one node at a time: the Primary.',
@@ -137,13 +154,15 @@ export function resourceFile(cluster: Cluster): string {
       'disk-timeout 600;',
       ...activityLog(cluster),
     ]),
-    ...section('net', netOptions(cluster)),
+    ...section('net', netOptions(cluster, waitsForPeer)),
+    ...section('handlers', waitsForPeer ? PEER_HANDLER : []),
     ...nodes.flatMap(hostSection),
     ...section('connection-mesh', [`hosts ${nodes.map((node) => `"${node.name}"`).join(' ')};`]),
   ];
   const lines = [
     `# Resource ${name}, written by 'udrbd init'. It is the same on every node; see drbd.conf(5).`,
     ...(nodes.length < 3 ? ['#', ...TWO_NODES.map((line) => `# ${line}`)] : []),
+    ...(waitsForPeer ? [`# ${LONE_BOOT}`] : []),
     '#',
     "# For 'udrbd join':",
     ...noteLines(cluster),
