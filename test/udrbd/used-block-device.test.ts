@@ -10,7 +10,7 @@ let machines: Machines;
 
 afterEach(async () => {
   await machines.destroy();
-  await storage.remove();
+  await storage.clear();
 });
 
 async function init(isUsed: boolean): Promise<void> {
@@ -40,8 +40,5 @@ asRoot('data between the samples are found, and overwritten only with --data-on'
   });
   expect(fs.existsSync(machines.file('b/drbd.d/r0.res'))).toBe(false);
   expect(await machines.join('b', '--data-on=a', 'r0.res')).not.toMatch(/read all|set-gi/);
-  await machines.join('a', '--wait=60', 'r0.res').catch(String);
-  expect(await machines.must('a', 'drbdsetup', 'status')).toMatch(
-    / disk:Inconsistent[^]*peer-disk:Inconsistent/,
-  );
+  expect(await machines.refusal('a', '--wait=60', 'r0.res')).toContain('not all are known to be empty');
 });
