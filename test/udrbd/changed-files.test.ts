@@ -56,10 +56,8 @@ describe.each(changes)('%s with %j', (hosts, given) => {
     const mine = [
       ['protocol C;', 'protocol C; max-buffers 8000; # für die neuen Platten'],
       ['disk-timeout 600;', 'disk-timeout 300;'],
-      [
-        'meta-disk internal;',
-        'meta-disk internal;\n    # Ours.\n    handlers { split-brain "/bin/a } ; b"; }',
-      ],
+      ['verify-alg sha256;', 'verify-alg "a } ; b";'],
+      ['meta-disk internal;', 'meta-disk internal;\n    # Ours.\n    startup { wfc-timeout 5; }'],
     ] as const;
     const text = mine.reduce((all, [from, to]) => all.replace(from, to), first(hosts).text);
     const after = changed(read(text.replaceAll('\n', end)), given);
@@ -200,6 +198,8 @@ test("two nodes of 0.2 get today's fencing, unless they have their own; a later 
   const own = changed(edited(old, 'protocol C;', 'protocol C; fencing resource-and-stonith;'), {});
   expect(own.text).not.toMatch(/boots alone|resource-only|fence-peer/);
   expect(changed(edited(next, 'fencing resource-only;', ''), {}).text).not.toContain('resource-only');
+  const handled = changed(edited(old, 'net {', 'handlers { split-brain "/bin/x"; }\n    net {'), {});
+  expect(handled.text).toMatch(/handlers { split-brain "\/bin\/x";[^}]*fence-peer "exit 5";/);
   expect(changed(next, { node: [node('c')] }).text).not.toMatch(/boots alone|fenc|handlers/);
 });
 
