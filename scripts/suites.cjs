@@ -85,6 +85,7 @@ const LONG_FILES = [
   'test/udrbd/disk-contents.test.ts',
   'test/udrbd/init.test.ts',
   'test/udrbd/join.test.ts',
+  'test/udrbd/lost-files.test.ts',
   'test/udrbd/mount-point.test.ts',
   'test/udrbd/two-nodes.test.ts',
   'test/udrbd/used-block-device.test.ts',

@@ -25,6 +25,7 @@ import { DeviceExports } from './exports/device-exports';
 import { down, downWithoutPeers } from './process/down-at-shutdown';
 import { enginePorts } from './engine-ports';
 import { FaultParameters, FaultyDisks } from './disk/fault-injection';
+import { LostFiles } from './disk/lost-files';
 import { rememberMovedMetaData } from './disk/moved-meta-data';
 import { InputQueue } from './network/input-queue';
 import { LabFailures } from './lab-failures/lab-failures';
@@ -150,6 +151,7 @@ export class Daemon {
     const jobs: JobServer = new JobServer(parts, [backupJobs(parts), scrubJobs(parts, notes)]);
     const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
+    void new LostFiles(ports.files, () => host.minors.values(), ask, log).watch();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
     return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter, restarts, jobs);
   }

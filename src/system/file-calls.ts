@@ -1,4 +1,5 @@
 /** Calls on opened files and block devices. Each may wait for a disk, so each runs on a thread; a failure is a negative errno. */
+import fs from 'node:fs';
 import { cFunction } from './libc';
 import { addressOf } from './memory';
 import { blockIoctl, processor, withLargeOffsets } from './processor';
@@ -71,6 +72,18 @@ export async function directAlignmentOf(fd: number): Promise<number | undefined>
   const result = await statx.onThread(fd, '', AT_EMPTY_PATH, STATX_DIOALIGN, answer);
   return result < 0 || ((answer[0] ?? 0) & STATX_DIOALIGN) === 0 ? undefined : answer[39];
 }
+
+const [AT_STATX_DONT_SYNC, STATX_NLINK, STATX_SIZE] = [0x4000, 0x4, 0x200];
+const known = new DataView(new ArrayBuffer(256));
+
+/** Never waits: a file server is not asked, and what this machine has done to the file is known without it. */
+function lookAt(fd: number): boolean {
+  return statx(fd, '', AT_EMPTY_PATH | AT_STATX_DONT_SYNC, STATX_NLINK | STATX_SIZE, known) === 0;
+}
+export const knownSizeOf = (fd: number): number =>
+  lookAt(fd) ? known.getUint32(40, true) + known.getUint32(44, true) * 2 ** 32 : fs.fstatSync(fd).size;
+export const knownLinksOf = (fd: number): number =>
+  lookAt(fd) ? known.getUint32(16, true) : fs.fstatSync(fd).nlink;
 
 /** Bytes of the file system that holds the file; `free` leaves out what is reserved for root. */
 export async function fileSystemSpaceOf(fd: number): Promise<{ free: number; total: number } | undefined> {

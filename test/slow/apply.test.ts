@@ -185,10 +185,11 @@ test('apply and remove fail if their steps succeed and a node is not as it shoul
   expect(await udrbd('remove --yes r0.res')).toContain('r0 is removed from b.');
 }, 240_000);
 
-test('a deleted disk and a cut-off file of a running node are named by apply and by why', async () => {
+test('a moved disk and a cut-off file of a running node are named by apply and by why', async () => {
   await machines.init('ab', '--size=16M');
   await udrbd('apply --yes r0.res');
-  fs.rmSync(machines.disk('b'));
+  // The daemon would detach a deleted one by itself.
+  fs.renameSync(machines.disk('b'), machines.file('moved.img'));
   expect(await refusal('apply --yes r0')).toMatch(/b: .*no longer exists.*drbdadm detach r0/);
   fs.truncateSync(machines.file('b/drbd.d/r0.res'), fs.statSync(machines.file('r0.res')).size - 20);
   expect(await refusal('apply --yes r0')).toContain("such as another node's");

@@ -17,6 +17,12 @@ export class DiskErrorLog {
     // The disk cannot do that at all, which whoever asked for it knows how to take.
     if (error !== Errno.EOPNOTSUPP) this.tell('error', path, operation, offset, error, '');
   }
+  wasCut(path: string, from: number, to: number): void {
+    this.log.write(
+      'error',
+      `disk ${path}: the file was shortened from ${from} to ${to} bytes, so all I/O on it fails`,
+    );
+  }
   zeroedInstead(path: string, operation: string, offset: number, error: ErrnoCode): void {
     this.tell('warning', path, operation, offset, error, '; the range is filled with zeros instead');
   }

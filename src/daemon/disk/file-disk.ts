@@ -53,6 +53,7 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
       this.transfers.add(new Transfer(this, 'read', offset, into, false, this.alignment, waiter));
   }
   write(offset: number, from: Uint8Array, fua: boolean, waiter: DiskWaiter): void {
+    this.lookForCut();
     if (!this.beginRange('write', offset, from.length, waiter)) return;
     // Through the page cache a durable write could use up a write-back error, and a flush beside it would succeed.
     const hasDurableWrites = this.file.geometry.hasDurableWrites && this.isDirect;
@@ -74,7 +75,8 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
   transferred(transfer: Transfer, error: ErrnoCode): void {
     const { kind, fua } = transfer;
     this.transfers.ended(transfer);
-    if (kind === 'write' && !fua) this.changed();
+    if (kind === 'read') this.lookForCut();
+    else if (!fua) this.changed();
     this.complete(kind, transfer.offset, error || this.lostWrites, transfer.waiter);
   }
 

@@ -101,6 +101,8 @@ export class FileDisks implements Disks {
   private readonly opened = new Map<OpenedFile, OpenedDisk>();
   private readonly errors: DiskErrorLog | undefined;
   /** Opened for the first disk that needs it. */
+  /** As in `OpenedFile`. */
+  bytesInUse: (path: string) => number | undefined = () => undefined;
   private ring: { readonly opened: DaemonRing | undefined } | undefined;
 
   constructor(
@@ -127,6 +129,16 @@ export class FileDisks implements Disks {
     const found: FileSpace[] = [];
     for (const disk of this.opened.values()) found.push(...(await disk.space()));
     return found;
+  }
+
+  /** By path: the reason of each open file that is lost. */
+  async lostFiles(): Promise<ReadonlyMap<string, string>> {
+    const lost = new Map<string, string>();
+    for (const disk of this.opened.values()) {
+      const reason = await disk.whyLost();
+      if (reason !== undefined) lost.set(disk.path, reason);
+    }
+    return lost;
   }
 
   private async openDisk(path: string, claim: string): Promise<Disk | DiskOpenFailure> {
@@ -186,6 +198,7 @@ export class FileDisks implements Disks {
       threads: new ThreadCalls(fd, held.threads, this.queue),
       queue: this.queue,
       errors: this.errors,
+      bytesInUse: () => this.bytesInUse(path),
       keepFromOthers: () => void (held.hanging += hangs = 1),
       release: () => {
         held.hanging -= hangs;

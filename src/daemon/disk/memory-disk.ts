@@ -80,11 +80,13 @@ export class MemoryDisk extends OpenedDisk implements RoundEnd, ClearingDisk {
     const { jobs } = this;
     this.jobs = jobs.length > BATCH ? jobs.splice(BATCH) : [];
     if (this.jobs.length > 0) this.file.queue.afterWriters(this);
+    const isCut = jobs.some(({ kind }) => kind === 'write') && this.lookForCut();
     for (const job of jobs) {
-      if (this.isAbandoned) this.finish(job, Errno.EIO);
+      if (this.isAbandoned || isCut) this.finish(job, Errno.EIO);
       else if (job.bytes.length >= LARGE) this.onThread(job, 0);
       else this.finish(job, this.atOnce(job));
     }
+    if (jobs.some(({ kind }) => kind === 'read')) this.lookForCut();
   }
   private finish(job: Job, error: ErrnoCode): void {
     job.error = error;
@@ -116,6 +118,7 @@ export class MemoryDisk extends OpenedDisk implements RoundEnd, ClearingDisk {
   private onThread(job: Job, done: number): void {
     const { bytes, offset } = job;
     const next = (failure: Error | null, count: number): void => {
+      if (job.kind === 'read') this.lookForCut();
       if (failure !== null) this.finish(job, errnoOf(failure));
       else if (count === 0) this.finish(job, Errno.EIO);
       else if (done + count < bytes.length) this.onThread(job, done + count);

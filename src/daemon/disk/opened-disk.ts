@@ -6,7 +6,7 @@ import fs from 'node:fs';
 import { promisify } from 'node:util';
 import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
 import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type SeekWaiter } from '../../engine/ports';
-import { fileSystemSpaceOf, seek } from '../../system/file-calls';
+import { fileSystemSpaceOf, knownLinksOf, knownSizeOf, seek } from '../../system/file-calls';
 import { type InputQueue } from '../network/input-queue';
 import { type ThreadCalls } from './disk-calls';
 import { type DiskErrorLog } from './disk-error-log';
@@ -20,6 +20,8 @@ export interface OpenedFile {
   readonly threads: ThreadCalls;
   readonly queue: InputQueue;
   readonly errors: DiskErrorLog | undefined;
+  /** Bytes at its start that hold data, if the rest may be cut off, as after a shrink with external meta-data. */
+  bytesInUse(): number | undefined;
   /** Nobody gets the file until this user has released it: its writes may still arrive. */
   keepFromOthers(): void;
   release(): Promise<void>;
@@ -38,6 +40,8 @@ export abstract class OpenedDisk implements Disk {
   readonly ioSizes: Geometry['ioSizes'];
   size: number;
   isAbandoned = false;
+  /** The file was shortened. All I/O fails: a write would make it long again, and the part between would read as zeros. */
+  private wasCut = false;
   /** Operations that were asked for and are not over. */
   private inFlight = 0;
   private closed = false;
@@ -69,7 +73,13 @@ export abstract class OpenedDisk implements Disk {
     threads.call(() => seek(fd, offset, what), {
       onResult: (result) => {
         this.end();
-        const found = result >= 0 ? result : result === -ENXIO ? this.size : unknown;
+        const found = this.lookForCut()
+          ? unknown
+          : result >= 0
+            ? result
+            : result === -ENXIO
+              ? this.size
+              : unknown;
         waiter.onFound(Math.min(found, this.size));
       },
     });
@@ -78,7 +88,7 @@ export abstract class OpenedDisk implements Disk {
     this.begin('size');
     this.file.threads.call(() => usableSizeOf(this.file.fd), {
       onResult: (result) => {
-        if (result >= 0) this.resized(result);
+        if (result >= 0 && !this.lookForCut()) this.resized(result);
         this.complete('size', undefined, result < 0 ? -result : 0, waiter);
       },
     });
@@ -93,6 +103,29 @@ export abstract class OpenedDisk implements Disk {
     this.end();
     if (stat === undefined || room === undefined) return [];
     return [{ path: this.path, fileSystem: stat.dev, unallocated: unallocatedIn(stat), ...room }];
+  }
+  /** Whether the file was shortened. Before a write, and after a read. */
+  protected lookForCut(): boolean {
+    const { fd, geometry, errors } = this.file;
+    if (this.wasCut || geometry.kind === 'block-device') return this.wasCut;
+    const size = knownSizeOf(fd);
+    if (size >= this.size) return false;
+    this.wasCut = size < (this.file.bytesInUse() ?? this.size);
+    if (this.wasCut) errors?.wasCut(this.path, this.size, size);
+    else this.resized(size - (size % 512));
+    return this.wasCut;
+  }
+  /** Why the file will not serve as this disk after the next start; undefined if it will. A file that was only renamed will. */
+  async whyLost(): Promise<string | undefined> {
+    const { fd, geometry } = this.file;
+    if (this.closed || this.isAbandoned || geometry.kind === 'block-device') return undefined;
+    if (this.lookForCut()) return 'was shortened';
+    if (knownLinksOf(fd) > 0) return undefined;
+    // A path in /proc leads to a file without a name, too.
+    const own = fs.fstatSync(fd);
+    const named = await fs.promises.stat(this.path).catch(() => undefined);
+    if (named === undefined) return 'was deleted';
+    return named.ino === own.ino && named.dev === own.dev ? undefined : 'was replaced by another file';
   }
   protected resized(size: number): void {
     this.size = size;
@@ -125,7 +158,7 @@ export abstract class OpenedDisk implements Disk {
     if (!(offset >= 0 && offset % 512 === 0 && length % 512 === 0))
       throw new Error(`${this.path}: ${what} of ${length} bytes at ${offset} is not aligned`);
     this.begin(what);
-    if (length > 0 && offset + length <= this.size) return true;
+    if (length > 0 && offset + length <= this.size && !this.wasCut) return true;
     this.file.queue.later(() => this.complete(what, offset, length === 0 ? 0 : Errno.EIO, waiter));
     return false;
   }
@@ -133,7 +166,8 @@ export abstract class OpenedDisk implements Disk {
     if (--this.inFlight === 0) this.whenIdle?.();
   }
   /** Within an input. */
-  complete(what: string, offset: number | undefined, error: ErrnoCode, waiter: DiskWaiter): void {
+  complete(what: string, offset: number | undefined, result: ErrnoCode, waiter: DiskWaiter): void {
+    const error = this.wasCut ? Errno.EIO : result;
     if (error !== 0 && !this.isAbandoned) this.file.errors?.failed(this.path, what, offset, error);
     this.end();
     waiter.onDiskDone(error);

@@ -32,6 +32,9 @@ test('a disk that has become shorter says so when it is read', async () => {
   const disk = await mustOpen(new FileDisks(new InputQueue(throwing), log), file);
   fs.truncateSync(file, 4096);
   expect(await diskDone((w) => disk.read(8192, new Uint8Array(4096), w))).toBe(Errno.EIO);
-  expect(lines).toEqual([`error: disk ${file}: read at byte 8192 failed: Input/output error (EIO)`]);
+  expect(lines).toEqual([
+    `error: disk ${file}: the file was shortened from 65536 to 4096 bytes, so all I/O on it fails`,
+    `error: disk ${file}: read at byte 8192 failed: Input/output error (EIO)`,
+  ]);
   fs.rmSync(folder, { recursive: true });
 });
