@@ -26,7 +26,7 @@ const statx = cFunction<[number, string, number, number, ArrayBufferView]>(
 );
 
 /** Modes of fallocate(2) that leave the size as it is. */
-export const AllocateMode = { punchHole: 0x03, zeroRange: 0x11 } as const;
+export const AllocateMode = { reserve: 0x01, punchHole: 0x03, zeroRange: 0x11 } as const;
 /** Flag of a write that is on stable storage when it returns: FUA, where the device has it. */
 export const RWF_DSYNC = 2;
 

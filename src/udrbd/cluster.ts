@@ -28,6 +28,8 @@ export interface JoinNotes {
   readonly revision: number;
   /** Of disk files that `join` makes, in bytes. */
   readonly size: number | undefined;
+  /** They are sparse; else their space is reserved. */
+  readonly thin?: boolean | undefined;
   /** Of the activity log in new meta-data; undefined: DRBD's usual size. */
   readonly logBytes?: number | undefined;
   readonly mount: string | undefined;

@@ -28,7 +28,7 @@ function notesOf({ cluster }: ClusterFile): ReadonlyMap<string, string> {
   const notes = noteLines(cluster).map((line) => line.split(' ').slice(2));
   const valueOf = (key: string): string =>
     notes.flatMap(([name, ...value]) => (name === key ? value : [])).join(' ');
-  const keys = ['size', 'mount', 'service', 'manager', 'scrub', 'backup'].filter(
+  const keys = ['size', 'thin', 'mount', 'service', 'manager', 'scrub', 'backup'].filter(
     (key) => valueOf(key) !== '',
   );
   return new Map(keys.map((key) => [key, valueOf(key)]));

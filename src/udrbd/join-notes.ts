@@ -20,10 +20,11 @@ export function sizeText(bytes: number): string {
 }
 
 export function noteLines(notes: JoinNotes): string[] {
-  const { revision, size, logBytes, mount, services, manager, scrub, backup, removed } = notes;
+  const { revision, size, thin, logBytes, mount, services, manager, scrub, backup, removed } = notes;
   return [
     `revision ${revision}`,
     ...(size === undefined ? [] : [`size ${sizeText(size)}`]),
+    ...(thin === true ? ['thin yes'] : []),
     ...(logBytes === undefined ? [] : [`activity-log ${sizeText(logBytes)}`]),
     ...(mount === undefined ? [] : [`mount ${mount}`]),
     ...services.map((service) => `service ${service}`),
@@ -65,6 +66,7 @@ export const PLAIN_FOLDER = /^\/[\p{L}\p{M}\p{N}_./+@-]+$/u;
 const KEYS = [
   'revision',
   'size',
+  'thin',
   'activity-log',
   'mount',
   'service',
@@ -86,6 +88,7 @@ export function readNotes(text: string, file: string): JoinNotes {
   return {
     revision: all('revision', (value) => (/^\d+$/.test(value) ? Number(value) : undefined))[0] ?? 1,
     size: all('size', parseSize)[0],
+    thin: all('thin', (value) => (/^(yes|no)$/.test(value) ? value === 'yes' : undefined))[0],
     logBytes: all('activity-log', (value) =>
       isLogSize(parseSize(value) ?? 0) ? parseSize(value) : undefined,
     )[0],

@@ -1,7 +1,9 @@
-/** Disks that are sparse files take their space only when it is written to. */
+/** Whether the file system has room for a disk file: now, to reserve it, or later, if it is sparse. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { fromBytes } from '../language/characters';
+import { type Cluster } from './cluster';
+import { fileBytes } from './log-size';
 import { loadFile, mainConfigFile } from './read-cluster';
 
 export const roughSize = (bytes: number): string =>
@@ -17,6 +19,23 @@ function statusOf(file: string): fs.Stats | undefined {
 
 const nearestFolder = (file: string): string =>
   statusOf(path.dirname(file)) === undefined ? nearestFolder(path.dirname(file)) : path.dirname(file);
+
+/** Whether a new `disk` gets its space at once. */
+export const isToReserve = ({ size, thin }: Cluster, disk: string): boolean =>
+  size !== undefined && thin !== true && (statusOf(disk)?.isFile() ?? !disk.startsWith('/dev/'));
+
+/** Undefined if the space of `disk` can be reserved, or is not to be. */
+export function lackOfRoom(cluster: Cluster, disk: string): string | undefined {
+  if (!isToReserve(cluster, disk)) return undefined;
+  const own = statusOf(disk);
+  const needed = Math.max(fileBytes(cluster), own?.size ?? 0) - 512 * (own?.blocks ?? 0);
+  const { bavail, bsize } = fs.statfsSync(own === undefined ? nearestFolder(disk) : disk);
+  if (needed <= bavail * bsize) return undefined;
+  return (
+    `${disk} needs ${roughSize(needed)}, and its file system has ${roughSize(bavail * bsize)} free. ` +
+    "Make room, or give 'udrbd init' a smaller --size, or --thin for a file that takes space only as it is written to."
+  );
+}
 
 /** Undefined if this machine has room for `disk` at `size`, beside the files of its other resources. */
 export function sparseWarning(disk: string, size = 0): string | undefined {
@@ -34,6 +53,6 @@ export function sparseWarning(disk: string, size = 0): string | undefined {
   if (promised <= bavail * bsize) return undefined;
   return (
     `${disk}${others.length > 0 ? ' and the other disk files there' : ''} can grow by ${roughSize(promised)}, ` +
-    `and the file system has ${roughSize(bavail * bsize)} free. When it is full, the disk fails.`
+    `and the file system has ${roughSize(bavail * bsize)} free. When it is full, writes wait.`
   );
 }

@@ -12,8 +12,9 @@ export type Step =
       readonly prints: readonly string[];
     };
 
+/** With `--thin`: the hosts' disks are in memory, which is too small to reserve the sizes of the pages. */
 export const pageText = (page: string): string =>
-  fs.readFileSync(path.join(__dirname, '../..', page), 'utf8');
+  fs.readFileSync(path.join(__dirname, '../..', page), 'utf8').replaceAll(/\.img --size \d+G/g, '$& --thin');
 
 const STEP =
   /^<!-- test: (power on|power off) (\w+) -->$|^```sh\n([^]*?)^```$(?:\n\n```text\n([^]*?)\n```$)?/gm;

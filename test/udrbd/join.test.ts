@@ -75,7 +75,7 @@ test.each([
 ])(
   '%s %j has an activity log of %d blocks, which takes no room from the data',
   async (size, options, blocks) => {
-    await machines.init('ab', size, ...options);
+    await machines.init('ab', size, '--thin', ...options);
     await machines.join('a');
     const shown = await machines.must('a', 'drbdsetup', 'show', 'r0');
     const large = [/al-extents\s+65534/, /csums-alg/, /c-max-rate/, /c-min-rate/];

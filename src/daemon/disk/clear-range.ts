@@ -47,6 +47,9 @@ function clearAligned(disk: ClearingDisk, kind: RangeKind, offset: number, end: 
   const { fd, geometry, threads, errors } = disk.file;
   const waiter: CallWaiter = {
     onResult: (result) => {
+      // Zeroing in place would mean writing zeros on tmpfs and ZFS. Should the space be gone by now, a write waits for room.
+      if (result === 0 && geometry.isReserved === true && kind !== 'zero' && !disk.isAbandoned)
+        return disk.allocate(AllocateMode.reserve, offset, end - offset, { onResult: () => done(0) });
       if (result === 0) return done(0);
       if (disk.isAbandoned) return done(Errno.EIO);
       // A disk that cannot zero by itself is ordinary; one that offers discards and refuses them is not.

@@ -5,6 +5,7 @@ import { type Disk } from '../../engine/ports';
 import { onlyTargetOf } from '../../system/device-mapper';
 import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';
 import { checked } from '../../system/libc';
+import { isReserved } from '../../system/reserved-files';
 import { type IoSizes } from '../../system/ublk';
 
 export interface Geometry {
@@ -20,6 +21,8 @@ export interface Geometry {
   readonly hasDurableWrites: boolean;
   readonly canDiscard: boolean;
   readonly discardGranularity: number;
+  /** A file that keeps its space at a discard. */
+  readonly isReserved?: boolean;
   /** Undefined for a file. */
   readonly ioSizes?: IoSizes | undefined;
   /**
@@ -75,6 +78,7 @@ async function fileGeometry(fd: number): Promise<Geometry> {
     hasDurableWrites: [EXT4, XFS, BTRFS].includes(type),
     canDiscard: PUNCHING.includes(type),
     discardGranularity: 512,
+    isReserved: await isReserved(`/proc/self/fd/${fd}`),
     thinPool: undefined,
   };
 }

@@ -2,14 +2,17 @@
 import fs from 'node:fs';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
+import { isReserved } from '../../system/reserved-files';
+import { type Cluster } from '../cluster';
 import { sizeText } from '../join-notes';
 import { contentsOf, extentOn } from '../join/disk-contents';
 import { deviceOf, type Joining, mountsOf } from '../join/joining';
 import { isInstalled, run } from '../join/programs';
+import { reserve } from '../join/reserve-space';
 import { resourceState } from '../join/resource-state';
 import { fileBytes } from '../log-size';
 import { SetupError } from '../setup-error';
-import { roughSize } from '../sparse-files';
+import { isToReserve, roughSize } from '../sparse-files';
 import { type MountedFileSystem } from './node-messages';
 import { zeroRange } from './zero-range';
 
@@ -47,6 +50,10 @@ export function mountedFileSystem({ me }: Joining, backingDevice: string): Mount
   return { kind, folder, obstacle, bytes: bytes ?? Number.MAX_SAFE_INTEGER };
 }
 
+/** A sparse file stays sparse when it grows. */
+export const growsReserved = async (cluster: Cluster, disk: string): Promise<boolean> =>
+  isToReserve(cluster, disk) && (await isReserved(disk)) && fs.statSync(disk).size < fileBytes(cluster);
+
 /**
  * Leaves the space that the device is about to get all zeroes: it has held the old meta-data, and whatever a block
  * device brings. With its size fixed, DRBD moves the meta-data away, and lets nobody use that space yet.
@@ -58,7 +65,8 @@ export async function growDisk({ cluster, me: { disk = '' } }: Joining, wanted: 
   const present = await deviceBytes();
   if (present === 0) throw new SetupError(`${name} is not up`);
   const status = fs.statSync(disk);
-  if (status.isFile() && status.size < size) run('truncate', '-s', sizeText(size), disk);
+  if (await growsReserved(cluster, disk)) reserve(disk, status.size, size);
+  else if (status.isFile() && status.size < size) run('truncate', '-s', sizeText(size), disk);
   run('drbdadm', 'resize', `--size=${present / 512}s`, name);
   const { metaData = [], dataEnd = 0 } = contentsOf(disk) ?? {};
   const start = metaData[0]?.start;

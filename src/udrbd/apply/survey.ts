@@ -17,13 +17,14 @@ import { describeLoading, refuseTakenIds, retryActions } from '../join/pacemaker
 import { dataBytes, describeContents, type DiskPlan } from '../join/plan-disk';
 import { ask } from '../join/programs';
 import { hasContent } from '../join/put-file';
+import { checkRoom } from '../join/reserve-space';
 import { connectedPeers } from '../join/resource-state';
 import { planSetUp, type SetUp } from '../join/set-up';
 import { fileBytes, logGeometry } from '../log-size';
 import { mainConfigFile } from '../read-cluster';
 import { sparseWarning } from '../sparse-files';
 import { checkEdits } from './check-edits';
-import { mountedFileSystem } from './grow';
+import { growsReserved, mountedFileSystem } from './grow';
 import { type Change, type Survey } from './node-messages';
 
 function diskChanges({ cluster, me }: Joining, { steps, contents }: DiskPlan): Change[] {
@@ -32,10 +33,14 @@ function diskChanges({ cluster, me }: Joining, { steps, contents }: DiskPlan): C
   const changes: Change[] = steps.includes('detach')
     ? [{ text: 'detach the present disk, and leave it as it is' }]
     : [];
-  if (steps.includes('make-file')) return [...changes, { text: `create ${disk}, a sparse file of ${size}` }];
+  const kind = steps.includes('reserve')
+    ? `a file of ${size} with its space reserved`
+    : `a sparse file of ${size}`;
+  if (steps.includes('make-file')) return [...changes, { text: `create ${disk}, ${kind}` }];
   if (contents === undefined) return changes;
   if (steps.includes('set-size'))
     changes.push({ text: `enlarge ${disk} to ${sizeText(fileBytes(cluster))}` });
+  if (steps.includes('reserve')) changes.push({ text: `reserve the space of ${disk}` });
   if (steps.includes('wipe-data'))
     changes.push({
       text: `overwrite ${disk}, which holds ${describeContents(contents)}`,
@@ -123,6 +128,7 @@ export async function survey(joining: Joining): Promise<Survey> {
   const { cluster, me } = joining;
   const setUp = await planSetUp(joining, checkEdits);
   const { state, disk, installation, isMoved } = setUp;
+  if (me.disk !== undefined && (await growsReserved(cluster, me.disk))) checkRoom(cluster, me.disk);
   const isAttached = state?.isAttached === true;
   const isStored =
     disk.steps.length === 0 && disk.contents?.metaData[0]?.record.currentUuid !== UUID_JUST_CREATED;

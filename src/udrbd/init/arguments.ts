@@ -21,6 +21,7 @@ export interface InitArguments {
   readonly timeouts?: Timeouts | undefined;
   readonly minor?: string;
   readonly port?: string;
+  readonly thin?: boolean;
   readonly tls?: boolean;
   readonly scrub?: boolean;
   readonly backup?: string | false;

@@ -26,7 +26,7 @@ import {
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { refuseSizeOption } from '../size-option';
-import { sparseWarning } from '../sparse-files';
+import { lackOfRoom, sparseWarning } from '../sparse-files';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';
 import { AUTHORITY_KEY, certificates } from './certificates';
@@ -120,7 +120,7 @@ function tellNextSteps(cluster: Cluster, output: string, files: readonly string[
       ? shellWord(output)
       : `${output.endsWith('.res') ? '' : `${shellWord(output)} `}${stem}*`;
   const { disk } = cluster.nodes.find(({ name }) => sameHost(name, thisNodeName())) ?? first ?? {};
-  const warning = disk === undefined ? undefined : sparseWarning(disk, cluster.size);
+  const warning = disk && (lackOfRoom(cluster, disk) ?? sparseWarning(disk, cluster.size));
   if (warning !== undefined) say(1, `\nWarning: on this machine, ${warning}`);
   say(1, `\nNext, as root:\n    udrbd apply ${shellWord(output)}`);
   say(
@@ -224,7 +224,11 @@ export function initCommand(): Command {
     .addOption(
       repeated('--disk <[host=]path>', 'block device or file that holds the data, on every node or on one'),
     )
-    .option('--size <size>', 'join makes the disk as a sparse file of this size, such as 10G')
+    .option(
+      '--size <size>',
+      'join makes the disk as a file of this size, such as 10G, and reserves its space',
+    )
+    .option('--thin', 'make that file sparse instead: it takes space only as it is written to')
     .option('--mount <folder>', 'join makes an ext4 file system and mounts it there')
     .addOption(
       new Option('--manager <name>', 'the cluster manager that fails over when a node is lost').choices(

@@ -98,6 +98,8 @@ function checkLayout(cluster: Cluster): void {
   if (diskful.length > MAX_PEERS + 1) refuse(`at most ${MAX_PEERS + 1} nodes can have a disk`);
   if (size !== undefined && diskful.every(({ disk = '' }) => disk.startsWith('/dev/')))
     refuse('--size is for disks that are files; the size of a block device is detected');
+  if (cluster.thin === true && size === undefined)
+    refuse('--thin needs --size: it is for the files that apply makes');
   if (services.length > 0 && manager === undefined)
     refuse('--service needs --manager pacemaker or --manager reactor');
   if (manager !== undefined && mount === undefined) refuse('--manager needs --mount FOLDER');
@@ -140,6 +142,7 @@ function changed(
     ],
     removed: [...before.removed, ...[...new Set(gone)].map(({ id, name }) => ({ id, name }))],
     size: given.size === undefined ? before.size : diskSize(given.size),
+    thin: given.thin ?? before.thin,
     mount: given.mount === undefined ? before.mount : mountPoint(given.mount),
     services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
     manager: given.manager ?? before.manager,

@@ -13,12 +13,14 @@ import { type ResourceState } from './resource-state';
 import { emptyStamp } from './stamps';
 
 /** It begins as a copy of what its mount point had. */
-function makeFileSystem({ name }: Cluster, device: string, folder: string): void {
+function makeFileSystem({ name, thin }: Cluster, device: string, folder: string): void {
   const { uid, gid } = fs.statSync(folder);
   const { files, mode } = formerFolder(name, folder);
   const owner = uid + gid === 0 ? '' : `,root_owner=${uid}:${gid}`;
   const copy = fs.readdirSync(files).length === 0 ? [] : ['-d', files];
   run('mkfs.ext4', '-q', '-E', `nodiscard${owner}`, ...copy, device);
+  // In the superblock, so that it holds whoever mounts it: the files of the disks shrink when files are deleted.
+  if (thin === true) run('tune2fs', '-o', 'discard', device);
   if (mode !== 0o755)
     run(
       'debugfs',

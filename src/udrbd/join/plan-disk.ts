@@ -14,9 +14,11 @@ import { diskfulNodes, MAX_PEERS } from '../cluster';
 import { fileBytes, logArguments, logGeometry } from '../log-size';
 import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
+import { isToReserve } from '../sparse-files';
 import { contentsOf, type DiskContents, isEmpty, isInUse, looksUnused } from './disk-contents';
 import { type Joining } from './joining';
 import { ask } from './programs';
+import { checkRoom } from './reserve-space';
 import { type ResourceState } from './resource-state';
 import { deviceStamp } from './stamps';
 
@@ -27,6 +29,7 @@ export type DiskStep =
   | 'wipe-meta-data'
   | 'set-size'
   | 'create-md'
+  | 'reserve'
   | 'stamp-empty'
   | 'stamp'
   | 'declare-good';
@@ -204,6 +207,13 @@ function refuseDeleted({ cluster: { name } }: Joining, disk: string, { peers }: 
   );
 }
 
+/** After create-md, which makes a hole of the bitmap; before the stamps, so that a run that is cut short does it again. */
+function withSpace({ cluster }: Joining, disk: string, steps: readonly DiskStep[]): readonly DiskStep[] {
+  if (!steps.includes('create-md') || !isToReserve(cluster, disk)) return steps;
+  checkRoom(cluster, disk);
+  return steps.toSpliced(steps.indexOf('create-md') + 1, 0, 'reserve');
+}
+
 export function isSameDisk(one: string, other: string): boolean {
   const real = (name: string): string => machineFiles.realPath(toBytes(name)) ?? name;
   return real(one) === real(other);
@@ -227,7 +237,10 @@ export function planDisk(joining: Joining, state: ResourceState | undefined, isI
   }
   const contents = contentsOf(disk);
   if (contents !== undefined)
-    return { steps: planExisting(joining, { ...contents, path: disk }, state, isInstalled), contents };
+    return {
+      steps: withSpace(joining, disk, planExisting(joining, { ...contents, path: disk }, state, isInstalled)),
+      contents,
+    };
   if (state?.isAttached === true) refuseDeleted(joining, disk, state);
-  return { steps: planMissing(joining, disk), contents };
+  return { steps: withSpace(joining, disk, planMissing(joining, disk)), contents };
 }

@@ -1,4 +1,5 @@
 /** Carries out the steps of plan-disk.ts. */
+import fs from 'node:fs';
 import { MAX_PEERS } from '../cluster';
 import { sizeText } from '../join-notes';
 import { fileBytes, logArguments } from '../log-size';
@@ -6,6 +7,7 @@ import { type DiskContents } from './disk-contents';
 import { type Joining } from './joining';
 import { type DiskPlan, type DiskStep } from './plan-disk';
 import { run } from './programs';
+import { reserve } from './reserve-space';
 import { deviceStamp, emptyStamp } from './stamps';
 
 const BLOCK = 4096;
@@ -42,6 +44,7 @@ export function prepareDisk({ cluster, me }: Joining, { steps, contents }: DiskP
       !steps.includes('wipe-data') && contents?.kinds.some((kind) => UNMEASURED_BY_DRBDMETA.includes(kind))
         ? meta('--force', '--ignore-sanity-checks', 'create-md', ...log, `${MAX_PEERS}`)
         : run('drbdadm', 'create-md', '--force', `--max-peers=${MAX_PEERS}`, ...log, name),
+    reserve: () => reserve(disk, 0, fs.statSync(disk).size),
     'stamp-empty': () =>
       meta('--force', `--node-id=${id}`, 'set-gi', `::${emptyStamp(cluster, id).toString(16)}`),
     stamp: () => meta('write-dev-uuid', deviceStamp(cluster).toString(16)),
