@@ -59,7 +59,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: little space left for the disk'
-          description: 'The disk is a sparse file, and its file system has less than 10 % free. The disk fails when it is full.'
+          description: 'The disk is a sparse file, and its file system has less than 10 % free. Writes wait when it is full.'
       - alert: DrbdSpaceRunsOut
         expr: >-
           predict_linear(udrbd_device_filesystem_free_bytes[1h], 4 * 3600) < 0
@@ -68,7 +68,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: no space for the disk within 4 hours'
-          description: 'The disk of volume {{ $labels.volume }} is a sparse file, and its file system fills up. The disk fails when it is full.'
+          description: 'The disk of volume {{ $labels.volume }} is a sparse file, and its file system fills up. Writes wait when it is full.'
       - alert: DrbdBackupOld
         expr: time() - max by (name, volume) (udrbd_backup_last_success_timestamp_seconds) > 36 * 3600
         for: 6h

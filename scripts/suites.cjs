@@ -83,6 +83,7 @@ const LONG_FILES = [
   'test/simulation/explorer.test.ts',
   'test/udrbd/backup/damaged-chains.test.ts',
   'test/udrbd/disk-contents.test.ts',
+  'test/udrbd/full-file-system.test.ts',
   'test/udrbd/init.test.ts',
   'test/udrbd/join.test.ts',
   'test/udrbd/lost-files.test.ts',

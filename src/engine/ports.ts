@@ -103,6 +103,8 @@ export interface Disk {
    * has a battery, but without a flush a write does not even reach that cache.
    */
   readonly needsWriteBack?: boolean;
+  /** Writes wait because the file system below is full, or did so a moment ago. They go on once there is room. */
+  readonly isOutOfRoom?: boolean;
   read(offset: number, into: Uint8Array, waiter: DiskWaiter): void;
   /**
    * With `fua` the bytes are on stable storage when the waiter is called. ENODATA: the write covers only part of a 4 KiB block whose old

@@ -111,6 +111,8 @@ export interface VolumeFacts {
   readonly otherSectorSizes?: readonly OtherSectorSize[];
   /** Milliseconds for which the oldest request to the disk has been under way. */
   readonly diskWait?: number;
+  /** It waits because the file system that holds the disk is full. */
+  readonly isOutOfRoom?: boolean;
   readonly blockDevice?: BlockDeviceFacts;
   readonly missingBlockDevice?: MissingBlockDevice;
 }

@@ -376,6 +376,7 @@ export const serverMessageSchema: Schema = {
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
           'diskWait?': count,
           'missingBlockDevice?': object({ node: text, reason: text, hasFailed: flag }),
+          'isOutOfRoom?': flag,
           'blockDevice?': object({ node: text, driver: text, 'growsWhenClosed?': flag }),
         }),
       ),

@@ -46,7 +46,7 @@ export const lowSpace = ({ space = [] }: Pick<Case, 'space'>): readonly VolumeSp
 
 export const bytesText = (bytes: number): string => sizeText(bytes / 512);
 
-export const makeRoomStep = ({ host }: Pick<Case, 'host'>, { path }: VolumeSpace): Step => ({
+export const makeRoomStep = ({ host }: Pick<Case, 'host'>, { path }: Pick<VolumeSpace, 'path'>): Step => ({
   first: `free space on the file system that holds ${path} on ${host}, or make it larger`,
   command: `df -h ${shellWord(path)}`,
   effect: 'shows the free space; changes nothing',
@@ -60,6 +60,6 @@ export const spaceFindings = (subject: Case): readonly Finding[] =>
     meaning:
       `${space.path} is a sparse file. Its file system has ${bytesText(space.free)} of ${bytesText(space.total)} free, ` +
       `and the disks on it can still grow by ${bytesText(space.promised)}.`,
-    data: 'When the file system is full, the next write to a new block fails the disk.',
+    data: 'When the file system is full, writes to new blocks wait until there is room.',
     steps: [makeRoomStep(subject, space)],
   }));

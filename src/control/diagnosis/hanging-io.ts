@@ -2,6 +2,7 @@
 import { type ConnectionSnapshot } from '../contract/snapshot';
 import { DiskState, Role } from '../contract/states';
 import { drbdadm, onConnection } from './commands';
+import { makeRoomStep } from './disk-space';
 import { type Case, type Finding, ofVolume, peerName, type Step, volumeName, Weight } from './finding';
 import { durationText } from './quantities';
 
@@ -37,6 +38,15 @@ export const repairStep = ({ host, resource }: Case): Step => ({
   effect: 'shows whether it answers again; the requests that wait then complete',
 });
 
+/** For the disks that wait because their file system is full. Giving them up would not help if the peers fill up too. */
+export const roomSteps = (subject: Case, volumes: readonly number[]): readonly Step[] =>
+  subject.resource.devices.flatMap(({ volume, disk: attached }) => {
+    const isFull = subject.facts?.volumes.some((one) => one.volume === volume && one.isOutOfRoom === true);
+    return isFull === true && attached && volumes.includes(volume)
+      ? makeRoomStep(subject, { path: attached.backingDevice })
+      : [];
+  });
+
 export const detachStep = (subject: Case, volume: number): Step => ({
   command: drbdadm('detach', '--force', volumeName(subject, { volume })),
   effect: 'gives up the disk that hangs; I/O goes on with the UpToDate disk of a peer',
@@ -65,7 +75,7 @@ function disk(subject: Case, { what: volume, milliseconds }: Wait<number>): Find
       : `The disk is given up after ${durationText(timeout / 10)} (disk-timeout).`;
   const silent = hangingPeers(subject).map(({ what }) => what);
   const canDetach = goodPeers(subject, volume).some((peer) => !silent.includes(peer));
-  return {
+  const finding: Finding = {
     id: 'disk-hangs',
     weight: Weight.Broken,
     title: `disk hangs${ofVolume(subject, volume)}`,
@@ -77,6 +87,11 @@ function disk(subject: Case, { what: volume, milliseconds }: Wait<number>): Find
         : 'Writes on the Primary hang until it drops this host, and so does a resync.',
     steps: [canDetach ? detachStep(subject, volume) : repairStep(subject)],
   };
+  const steps = roomSteps(subject, [volume]);
+  const meaning = `The file system that holds ${attached?.backingDevice} is full. Writes wait, and go on by themselves when there is room.`;
+  return steps.length === 0
+    ? finding
+    : { ...finding, title: `disk waits for space${ofVolume(subject, volume)}`, meaning, steps };
 }
 
 function peer(subject: Case, { what: connection, milliseconds }: Wait<ConnectionSnapshot>): Finding {

@@ -23,6 +23,12 @@ export class DiskErrorLog {
       `disk ${path}: the file was shortened from ${from} to ${to} bytes, so all I/O on it fails`,
     );
   }
+  waitsForRoom(path: string): void {
+    this.log.write(
+      'error',
+      `disk ${path}: its file system is full (ENOSPC). Writes wait until there is room.`,
+    );
+  }
   zeroedInstead(path: string, operation: string, offset: number, error: ErrnoCode): void {
     this.tell('warning', path, operation, offset, error, '; the range is filled with zeros instead');
   }

@@ -19,6 +19,9 @@ export class DiskInFront implements Disk {
   get needsWriteBack(): boolean {
     return this.disk.needsWriteBack === true;
   }
+  get isOutOfRoom(): boolean {
+    return this.disk.isOutOfRoom === true;
+  }
   get zeroingFillsPool(): boolean {
     return this.disk.zeroingFillsPool === true;
   }

@@ -89,6 +89,7 @@ export class MemoryDisk extends OpenedDisk implements RoundEnd, ClearingDisk {
     if (jobs.some(({ kind }) => kind === 'read')) this.lookForCut();
   }
   private finish(job: Job, error: ErrnoCode): void {
+    if (error !== 0 && job.kind === 'write' && this.waitsForRoom(error, () => this.ask(job))) return;
     job.error = error;
     this.file.queue.laterTask(job);
   }

@@ -27,7 +27,9 @@ export interface OpenedFile {
   release(): Promise<void>;
 }
 
-const ENXIO = 6;
+const [ENXIO, EDQUOT] = [6, 122];
+/** Milliseconds between two tries on a full file system, and for what has queued up behind them to end. */
+const [TRY_FOR_ROOM, CATCHING_UP] = [500, 10_000];
 
 export abstract class OpenedDisk implements Disk {
   readonly path: string;
@@ -45,6 +47,7 @@ export abstract class OpenedDisk implements Disk {
   /** Operations that were asked for and are not over. */
   private inFlight = 0;
   private closed = false;
+  private lackedRoomAt = -Infinity;
   private whenIdle: (() => void) | undefined;
 
   constructor(readonly file: OpenedFile) {
@@ -126,6 +129,19 @@ export abstract class OpenedDisk implements Disk {
     const named = await fs.promises.stat(this.path).catch(() => undefined);
     if (named === undefined) return 'was deleted';
     return named.ino === own.ino && named.dev === own.dev ? undefined : 'was replaced by another file';
+  }
+  get isOutOfRoom(): boolean {
+    return performance.now() - this.lackedRoomAt < CATCHING_UP;
+  }
+  /** True if the write has failed for want of space. Then `retry` is called a little later, within an input. */
+  waitsForRoom(error: ErrnoCode, retry: (isGivenUp: boolean) => void): boolean {
+    const { geometry, errors, queue } = this.file;
+    if ((error !== Errno.ENOSPC && error !== EDQUOT) || geometry.kind === 'block-device' || this.isAbandoned)
+      return false;
+    if (!this.isOutOfRoom) errors?.waitsForRoom(this.path);
+    this.lackedRoomAt = performance.now();
+    queue.after(TRY_FOR_ROOM, { onTimer: () => retry(this.isAbandoned || this.lookForCut()) });
+    return true;
   }
   protected resized(size: number): void {
     this.size = size;

@@ -15,6 +15,7 @@ export interface TransferOwner {
   readonly isDirect: boolean;
   readonly calls: DiskCalls;
   readonly isAbandoned: boolean;
+  waitsForRoom(error: ErrnoCode, retry: (isGivenUp: boolean) => void): boolean;
   transferred(transfer: Transfer, error: ErrnoCode): void;
 }
 
@@ -63,6 +64,7 @@ export class Transfer implements CallWaiter {
   onResult(result: number): void {
     const { memory } = this;
     if (memory === undefined) throw new Error('a transfer has completed twice');
+    if (result < 0 && !this.reading && this.waitsForRoom(memory, -result)) return;
     // Nothing read: the file is shorter than it was when it was opened.
     if (result <= 0 || this.owner.isAbandoned)
       return this.finish(memory, result < 0 ? this.errorOf(-result) : Errno.EIO);
@@ -82,6 +84,11 @@ export class Transfer implements CallWaiter {
       );
     }
     this.finish(memory, 0);
+  }
+  private waitsForRoom(memory: AlignedMemory, error: ErrnoCode): boolean {
+    return this.owner.waitsForRoom(error, (isGivenUp) =>
+      isGivenUp ? this.finish(memory, Errno.EIO) : this.goOn(memory),
+    );
   }
   /** ENODATA of a write has the meaning of `Disk.write`. The page cache reads the rest of a page by itself. */
   private errorOf(error: ErrnoCode): ErrnoCode {

@@ -77,6 +77,10 @@ export class DiskWatch {
     return oldest === undefined ? 0 : this.owner.scheduler.now() - oldest.since;
   }
 
+  get isOutOfRoom(): boolean {
+    return this.disks.values().some((disk) => disk.isOutOfRoom === true);
+  }
+
   open(disks: Disks, path: string, claim: string, waiter: WatchedOpenWaiter): void {
     let report = (): void => waiter.onDiskOpenFailed({ kind: 'cannot-open', errno: Errno.ETIMEDOUT });
     const request = this.begin({ onDiskDone: () => report() });

@@ -81,6 +81,7 @@ function volumeFacts(device: Device): VolumeFacts {
     ...(badRead && { badRead: inBytes(badRead) }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
     diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
+    ...(device.io.diskWatch?.isOutOfRoom === true && { isOutOfRoom: true }),
   };
 }
 

@@ -4,7 +4,7 @@ import { FileDisks } from '../../../src/daemon/disk/file-disks';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { type Disk, Errno } from '../../../src/engine/ports';
 import { Storage } from '../../storage';
-import { diskDone, mustOpen, throwing } from '../port-helpers';
+import { diskDone, mustOpen, throwing } from '../port-waiters';
 
 const MIB = 1024 ** 2;
 const storage = new Storage();

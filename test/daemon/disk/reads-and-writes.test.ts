@@ -155,16 +155,21 @@ describe.each(KINDS)('$name', ({ io, inMemory, sectorSize }) => {
 });
 
 describe.each(['auto', 'threads'] as const)('direct I/O by %s', (io) => {
-  asRoot('reports a full file system with the write, and leaves nothing in the page cache', async () => {
-    const file = storage.image(64 * MiB, storage.ext4(storage.loop(storage.image(16 * MiB))));
-    const disk = await mustOpen(disksBy[io], file);
-    opened.push(disk);
-    let error = 0;
-    for (let at = 0; error === 0; at += MiB)
-      error = await diskDone((w) => disk.write(at, Buffer.alloc(MiB, 1), false, w));
-    expect(error).toBe(Errno.ENOSPC);
-    expect(execFileSync('fincore', ['-nb', '-o', 'RES', file], { encoding: 'utf8' }).trim()).toBe('0');
-  });
+  asRoot(
+    'waits on a full file system until there is room, and leaves nothing in the page cache',
+    async () => {
+      const folder = storage.ext4(storage.loop(storage.image(16 * MiB)));
+      const file = storage.image(64 * MiB, folder);
+      fs.writeFileSync(`${folder}/filler`, Buffer.alloc(6 * MiB), { flush: true });
+      const disk = await mustOpen(disksBy[io], file);
+      opened.push(disk);
+      const written = diskDone((w) => disk.write(0, Buffer.alloc(8 * MiB, 1), false, w));
+      await until('the write waits', () => disk.isOutOfRoom === true);
+      fs.rmSync(`${folder}/filler`);
+      expect(await written).toBe(0);
+      expect(execFileSync('fincore', ['-nb', '-o', 'RES', file], { encoding: 'utf8' }).trim()).toBe('0');
+    },
+  );
 });
 
 describe('where direct I/O is not possible', () => {

@@ -1,7 +1,7 @@
 /** Steps for requests that hang. They come before all others, which would wait for the same disk. */
 import { DiskState } from '../../contract/states';
 import { peerName } from '../finding';
-import { detachStep, goodPeers, hangingDisks, hangingPeers, repairStep } from '../hanging-io';
+import { detachStep, goodPeers, hangingDisks, hangingPeers, repairStep, roomSteps } from '../hanging-io';
 import { drbdadm } from '../commands';
 import { caseOf, type HostState, nodeIdOf } from '../host-state';
 import { type ClusterView, diskOf, type PlanStep } from './cluster-view';
@@ -18,7 +18,8 @@ function diskSteps(view: ClusterView, host: HostState): readonly PlanStep[] {
   const steps = volumes.every(canDetach)
     ? volumes.map((volume) => detachStep(subject, volume))
     : [repairStep(subject)];
-  return steps.map((step) => ({ ...step, where: host.host }));
+  const room = roomSteps(subject, volumes);
+  return (room.length > 0 ? room : steps).map((step) => ({ ...step, where: host.host }));
 }
 
 function peerSteps(host: HostState): readonly PlanStep[] {

@@ -1,9 +1,10 @@
 /** What an error of the local disk does (engine.md 9.3). */
 import { type DeviceRefusal } from '../../../control/contract/refusals';
-import { DiskState } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';
 import { type Patience } from '../../disk/disk-watch';
+import { hasUpToDatePeerDisk } from '../../facts/derived';
 import { logLine } from '../../model/object-log';
 import { type Device } from '../../model/objects';
 import { noteDiskRefusal } from '../../model/refusals';
@@ -63,8 +64,16 @@ export function flushData(device: Device, backing: BackingDevice, done: Done): v
 const PATIENCE_OF_FORCE = 2000;
 const PATIENCE_OF_DOWN = 8000;
 
-const diskTimeoutOf = ({ diskOptions }: Device): number =>
-  diskOptions?.diskTimeout ? diskOptions.diskTimeout * 100 : Infinity;
+/**
+ * Nodes that are alike run full together, and would all give up their disks. So only a Primary does, for a peer that still
+ * answers; a Secondary is dropped by its Primary (ko-count), and returns when it has room.
+ */
+const waitsForRoom = (device: Device): boolean =>
+  device.io.diskWatch?.isOutOfRoom === true &&
+  !(device.resource.now.role === Role.Primary && hasUpToDatePeerDisk(device));
+
+const diskTimeoutOf = (device: Device): number =>
+  device.diskOptions?.diskTimeout && !waitsForRoom(device) ? device.diskOptions.diskTimeout * 100 : Infinity;
 
 /** `down` waits for a disk that is only slow, however long its queue is. */
 export const patienceWithDisk = (device: Device): Patience => ({
