@@ -88,6 +88,7 @@ const LONG_FILES = [
   'test/udrbd/join.test.ts',
   'test/udrbd/lost-files.test.ts',
   'test/udrbd/mount-point.test.ts',
+  'test/udrbd/stable-names.test.ts',
   'test/udrbd/two-nodes.test.ts',
   'test/udrbd/used-block-device.test.ts',
   'test/wire/recorded-streams.test.ts',

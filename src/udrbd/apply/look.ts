@@ -1,11 +1,16 @@
 /** What `apply` has to know of a node before it can tell what to send there. */
 import fs from 'node:fs';
+import { sameHost } from '../../config/host-names';
 import { type Cluster } from '../cluster';
 import { withAddresses } from '../corosync-nodes';
 import { COROSYNC, forCorosync, membership } from '../join/pacemaker';
 import { checkSafe, readIfThere } from '../join/put-file';
-import { installedFile, loadFile, mainConfigFile, readCluster } from '../read-cluster';
+import { installedFile, loadFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
+import { stableName } from '../stable-names';
 import { type Look } from './node-messages';
+
+const ownDisk = ({ nodes }: Cluster): string | undefined =>
+  nodes.find(({ name }) => sameHost(name, thisNodeName()))?.disk;
 
 export function look(cluster: Cluster): Look {
   const { tls, manager } = cluster;
@@ -13,8 +18,11 @@ export function look(cluster: Cluster): Look {
   const file = installedFile(cluster.name);
   checkSafe(file);
   const corosync = isOwn ? readIfThere(COROSYNC)?.toString() : undefined;
+  const installed = fs.existsSync(file) ? readCluster(file) : undefined;
+  const disk = ownDisk(cluster);
   return {
-    installed: fs.existsSync(file) ? readCluster(file).text : undefined,
+    installed: installed?.text,
+    stableDisk: installed !== undefined && ownDisk(installed.cluster) === disk ? undefined : stableName(disk),
     resources: loadFile(mainConfigFile()).config.resources.map(({ name }) => name),
     authority: tls && readIfThere(tls.authority)?.toString(),
     certificate: tls && readIfThere(tls.key) && readIfThere(tls.certificate)?.toString(),

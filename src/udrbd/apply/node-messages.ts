@@ -67,6 +67,8 @@ export interface Look {
   readonly resources: readonly string[];
   /** Its file of the resource with this name. */
   readonly installed?: string | undefined;
+  /** A better name for its disk, if that is new to the resource (stable-names.ts). */
+  readonly stableDisk?: string | undefined;
   /** In PEM: the authorities that it trusts, and its own certificate. */
   readonly authority?: string | undefined;
   readonly certificate?: string | undefined;

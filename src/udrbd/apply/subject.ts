@@ -6,7 +6,8 @@ import { type Cluster } from '../cluster';
 import { asRevision } from '../file-history';
 import { AUTHORITY } from '../init/certificates';
 import { readIfThere } from '../join/put-file';
-import { type ClusterFile, loadFile, mainConfigFile } from '../read-cluster';
+import { type ClusterFile, clusterOfText, loadFile, mainConfigFile } from '../read-cluster';
+import { withDiskNamed } from '../stable-names';
 import { askAll } from './ask-all';
 import { type Companions, companionsOf } from './companions';
 import { type Look, type NodeStep, type Request } from './node-messages';
@@ -27,18 +28,33 @@ export interface Subject extends ClusterFile {
 export const removedNames = ({ nodes, removed }: Cluster): string[] =>
   [...new Set(removed.map(({ name }) => name))].filter((name) => !nodes.some((node) => node.name === name));
 
+/** Only each node knows the stable name of its disk. Putting it in counts as an edit. */
+export function withStableDisks(
+  file: ClusterFile,
+  looks: ReadonlyMap<string, Pick<Look, 'stableDisk'>>,
+): ClusterFile {
+  const text = file.cluster.nodes.reduce((all, { name, disk = '' }) => {
+    const stable = looks.get(name)?.stableDisk;
+    return stable === undefined ? all : withDiskNamed(all, name, disk, stable);
+  }, file.text);
+  return text === file.text ? file : asRevision(clusterOfText(text, file.cluster.name));
+}
+
 export async function subjectOf(
   file: string,
   read: ClusterFile,
   without: readonly string[],
 ): Promise<Subject> {
-  const { cluster, text } = asRevision(read);
+  const given = asRevision(read);
   const takesPart = (node: string): boolean => !without.some((host) => sameHost(node, host));
-  const members = cluster.nodes.map(({ name }) => name).filter(takesPart);
-  const removed = removedNames(cluster).filter(takesPart);
-  const requests = [...members, ...removed].map((node) => ({ node, step: 'look', text }) as const);
+  const members = given.cluster.nodes.map(({ name }) => name).filter(takesPart);
+  const removed = removedNames(given.cluster).filter(takesPart);
+  const requests = [...members, ...removed].map(
+    (node) => ({ node, step: 'look', text: given.text }) as const,
+  );
   const answers = await askAll(requests, 'look', removed);
   const looks = new Map([...answers].filter(([node]) => members.includes(node)));
+  const { cluster, text } = withStableDisks(given, looks);
   return {
     ...{ file, cluster, text, looks, isEdited: text !== read.text },
     removed: removed.filter((node) => answers.get(node)?.resources.includes(cluster.name)),

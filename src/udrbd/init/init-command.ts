@@ -27,6 +27,7 @@ import {
 import { SetupError } from '../setup-error';
 import { refuseSizeOption } from '../size-option';
 import { lackOfRoom, sparseWarning } from '../sparse-files';
+import { stableName } from '../stable-names';
 import { type InitArguments } from './arguments';
 import { askMissing } from './ask-missing';
 import { AUTHORITY_KEY, certificates } from './certificates';
@@ -168,6 +169,18 @@ function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | un
   );
 }
 
+/** Only the disk of this machine can be looked at. `apply` does the same for the others. */
+function withStableDisk(cluster: Cluster, former: Cluster | undefined): Cluster {
+  const nodes = cluster.nodes.map((node) => {
+    const isNew = former?.nodes.find(({ id }) => id === node.id)?.disk !== node.disk;
+    const disk = isNew && sameHost(node.name, thisNodeName()) ? stableName(node.disk) : undefined;
+    if (disk !== undefined)
+      say(2, `udrbd: ${node.disk} of ${node.name} is written as ${disk}, which stays the same after a boot.`);
+    return disk === undefined ? node : { ...node, disk };
+  });
+  return { ...cluster, nodes };
+}
+
 async function init(typed: InitArguments): Promise<void> {
   const given = await askMissing(typed);
   const folder = path.resolve(path.dirname(given.output ?? '.'));
@@ -178,13 +191,14 @@ async function init(typed: InitArguments): Promise<void> {
     throw new SetupError('--new-certificates needs --from FILE');
   const former = isChange ? formerFile(from) : undefined;
   const place = resourceFolder(mainConfigFile());
-  const cluster =
+  const planned =
     former === undefined
       ? withLog(
           newCluster(model ? onSameNodes(given, model) : given, await freeNumbers(folder, from), place),
           given,
         )
       : changedCluster(given, former.cluster, place);
+  const cluster = withStableDisk(planned, former?.cluster);
   const text = textOf(cluster, given, former);
   const output = given.output ?? `${cluster.name}.res`;
   const authority = isChange && former?.cluster.tls ? authorityPlace(given, from, output) : undefined;

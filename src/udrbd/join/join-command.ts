@@ -6,6 +6,7 @@ import { say } from '../../lab/say';
 import { wholeNumber } from '../init/arguments';
 import { checksumOf, isEdited } from '../join-notes';
 import { SetupError } from '../setup-error';
+import { stableName } from '../stable-names';
 import { absentPeers } from './check-peers';
 import { goOn, stillUp, whatIsLeft } from './finish';
 import { firewallWarnings } from './firewall';
@@ -22,8 +23,15 @@ interface JoinOptions {
   readonly background?: boolean;
 }
 
-const warningsOfNode = ({ cluster, me }: Joining): string[] =>
-  me.disk === undefined ? [] : [whyUnprotected(cluster)].filter((warning) => warning !== undefined);
+/** `join` cannot put a stable name in by itself: the file has to be the same on all nodes. */
+function warningsOfNode({ cluster, me }: Joining): string[] {
+  if (me.disk === undefined) return [];
+  const stable = stableName(me.disk);
+  const naming =
+    stable &&
+    `${me.disk} may be another disk after a boot. To prevent that: udrbd init --from ${cluster.name} --disk ${me.name}=${stable}`;
+  return [whyUnprotected(cluster), naming].filter((warning) => warning !== undefined);
+}
 
 async function join(file: string, options: JoinOptions): Promise<void> {
   const seconds = options.wait === undefined ? undefined : wholeNumber('--wait', options.wait, 0, 86400);
