@@ -127,6 +127,12 @@ describe('timeouts', () => {
   });
 });
 
+test('the scrub is on, also for a file of 0.2, until it is turned off', () => {
+  const old = read(resourceFile({ ...first('abc').cluster, scrub: undefined }));
+  const files = [first('abc'), changed(old, {}), changed(first('abc', { scrub: false }), {})];
+  expect(files.map(({ cluster }) => cluster.scrub)).toEqual([true, true, false]);
+});
+
 test('a file replaces only what it was made from', () => {
   const one = first('abc');
   const [two, rival] = [changed(one, { node: [node('d')] }), changed(one, { size: '2G' })];

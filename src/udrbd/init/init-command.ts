@@ -263,8 +263,8 @@ export function initCommand(): Command {
       ),
     )
     .option('--tls', 'encrypt replication; creates a certificate authority and certificates')
-    .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days")
-    .option('--no-scrub', 'with --from: turn it off')
+    .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days (the default)")
+    .option('--no-scrub', 'turn it off')
     .option(
       '--backup <folder>',
       'turn on a systemd timer for an incremental backup each night, into FOLDER/RESOURCE/NODE',

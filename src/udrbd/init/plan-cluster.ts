@@ -147,7 +147,7 @@ function changed(
     services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
     manager: given.manager ?? before.manager,
     timeouts: given.timeouts ?? before.timeouts,
-    scrub: given.scrub ?? before.scrub,
+    scrub: given.scrub ?? before.scrub ?? true,
     backup:
       typeof given.backup === 'string'
         ? plainFolder(given.backup, 'back up to')
@@ -199,7 +199,7 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
   return {
     ...given,
     ...(manager !== undefined && { manager }),
-    ...(given.scrub === undefined && model.scrub === true && { scrub: true }),
+    ...(given.scrub === undefined && model.scrub === false && { scrub: false }),
     ...(given.backup === undefined && typeof model.backup === 'string' && { backup: model.backup }),
     timeouts: given.timeouts ?? model.timeouts,
     node: [...texts(true), ...given.node],
