@@ -24,7 +24,7 @@ const LINKS = {
   'by-uuid/5678': 'vdc',
 };
 
-test.each([
+test.each<readonly [string, string | undefined]>([
   ['/dev/sdb', 'by-id/wwn-0x5000'],
   ['/dev/vdb', 'by-id/virtio-two'],
   ['/dev/vdc1', 'by-partuuid/1234'],
