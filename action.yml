@@ -19,22 +19,24 @@ inputs:
 runs:
   using: composite
   steps:
-    - name: Look for Node 26
-      id: node
-      shell: bash
-      run: |
-        node "$GITHUB_ACTION_PATH/bin/check-node.cjs" || echo missing=true >>"$GITHUB_OUTPUT"
-    - name: Install Node 26
-      if: steps.node.outputs.missing == 'true'
-      uses: actions/setup-node@v6
-      with:
-        node-version: 26
-        package-manager-cache: false
+    # The job's own Node stays as it is: udrbd's programs find theirs in runtime/.
     - name: Install udrbd
       shell: bash
       run: |
-        npm --prefix "$GITHUB_ACTION_PATH" run --silent setup
-        echo "$GITHUB_ACTION_PATH/bin" >>"$GITHUB_PATH"
+        cd "$GITHUB_ACTION_PATH"
+        if node bin/check-node.cjs 2>/dev/null; then
+          node=$(node --print process.execPath)
+        else
+          from=${NODEJS_ORG_MIRROR:-https://nodejs.org/dist}/latest-v26.x
+          line=$(curl -fsSL --retry 3 "$from/SHASUMS256.txt" | grep -- "-linux-${RUNNER_ARCH,,}\.tar\.gz$")
+          folder=$(mktemp -d -p "$RUNNER_TEMP")
+          (cd "$folder" && curl -fsSLO --retry 3 "$from/${line##* }" && sha256sum --check --quiet <<<"$line" &&
+            tar -xzf "${line##* }" --strip-components=1)
+          node=$folder/bin/node
+        fi
+        install -D "$node" runtime/node
+        PATH=${node%/*}:$PATH npm run --silent setup
+        echo "$PWD/bin" >>"$GITHUB_PATH"
     - name: Run the command in a lab
       shell: bash
       env:

@@ -14,6 +14,7 @@ function addControl() {
   const diverted = text('packaging/debian/diverted').trimEnd();
   for (const name of ['preinst', 'postinst', 'prerm', 'postrm'])
     write(`DEBIAN/${name}`, text(`packaging/debian/${name}`).replace('@DIVERTED@', diverted), 0o755);
+  write('DEBIAN/conffiles', '/etc/needrestart/restart.d/drbdd.service\n');
   const fields = {
     Package: 'udrbd',
     Version: version,
@@ -21,7 +22,7 @@ function addControl() {
     Section: 'admin',
     Priority: 'optional',
     Maintainer: 'udrbd <root@localhost>',
-    Depends: 'nodejs (>= 26), libc6, libstdc++6, libzstd1, liblz4-1, liblzma5, util-linux, mount',
+    Depends: 'libc6 (>= 2.28), libatomic1, libstdc++6, libzstd1, liblz4-1, liblzma5, util-linux, mount',
     Recommends: 'drbd-utils, kmod',
     // LINBIT's has the same files, and does not pair with ours: nobody shall be switched without being asked.
     Conflicts: 'drbd-proxy',
@@ -38,6 +39,9 @@ function addControl() {
 const folder = path.resolve(process.argv[2] ?? '.');
 addCommonFiles('vendor-completions');
 addControl();
-const made = spawnSync('dpkg-deb', ['--root-owner-group', '--build', tree, folder], { encoding: 'utf8' });
+// xz takes minutes for Node.
+const made = spawnSync('dpkg-deb', ['--root-owner-group', '-Zzstd', '-z9', '--build', tree, folder], {
+  encoding: 'utf8',
+});
 if (made.status !== 0) throw new Error(`dpkg-deb: ${made.error ?? made.stderr}`);
 process.stdout.write(`${path.join(folder, `udrbd_${version}_${architecture}.deb`)}\n`);

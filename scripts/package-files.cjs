@@ -5,6 +5,7 @@ const os = require('node:os');
 const path = require('node:path');
 const { spawnSync } = require('node:child_process');
 const zlib = require('node:zlib');
+const { addNode } = require('./own-node.cjs');
 const root = path.dirname(__dirname);
 
 const tree = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-package-'));
@@ -26,16 +27,21 @@ const placed = (name) =>
   text(name).replace(/\/usr\/bin\/(drbdadm|drbdsetup|drbdmeta|drbdd|drbd-proxy)\b/g, '/usr/sbin/$1');
 const names = (folder) => fs.readdirSync(source(folder));
 
-function addPrograms() {
+/** The files of `npm pack` but the `unwanted`, and Node. Returns Node's folder. */
+function addInstallation(folder, unwanted) {
   const packed = spawnSync('npm', ['pack', '--json', '--dry-run', '--ignore-scripts'], {
     cwd: root,
     encoding: 'utf8',
   });
   if (packed.status !== 0) throw new Error(`npm pack: ${packed.stderr}`);
-  const unwanted = /^(packaging|docs|man\/.*\.\d$|README|LICENSE|dist\/native\/.*\/musl_)/;
   const [{ files }] = Object.values(JSON.parse(packed.stdout));
   for (const { path: name } of files)
-    if (!unwanted.test(name)) fs.copyFileSync(source(name), target(`usr/lib/udrbd/${name}`));
+    if (!unwanted.test(name)) fs.copyFileSync(source(name), target(`${folder}/${name}`));
+  return addNode(path.join(tree, folder));
+}
+
+function addPrograms() {
+  addInstallation('usr/lib/udrbd', /^(packaging|docs|man\/.*\.\d$|README|LICENSE|dist\/native\/.*\/musl_)/);
   for (const name of [
     'sbin/drbdadm',
     'sbin/drbdsetup',
@@ -52,7 +58,7 @@ function addPrograms() {
 }
 
 function addSystemFiles(zshFolder) {
-  // A daemon without root is set up by hand (packaging/README.md).
+  // A daemon without root is set up by hand (docs/install.md).
   const ofRoot = (name) => !name.includes('files');
   for (const name of names('packaging/systemd').filter(ofRoot))
     write(`usr/lib/systemd/system/${name}`, placed(`packaging/systemd/${name}`));
@@ -60,6 +66,7 @@ function addSystemFiles(zshFolder) {
     for (const name of names(`packaging/${folder}`).filter(ofRoot))
       write(`usr/lib/${folder}/${name}`, placed(`packaging/${folder}/${name}`));
   write('usr/lib/ocf/resource.d/linbit/drbd', text('packaging/ocf/drbd'), 0o755);
+  write('etc/needrestart/restart.d/drbdd.service', text('packaging/needrestart/drbdd.service'), 0o755);
   write('usr/lib/udev/rules.d/66-udrbd.rules', text('packaging/udev/66-udrbd.rules'));
   write('usr/lib/drbd/scripts/drbd-service-shim.sh', placed('packaging/drbd-service-shim.sh'), 0o755);
   for (const name of names('packaging/completions'))
@@ -95,7 +102,10 @@ function addDocumentation() {
   const pictures = names('docs/pictures').map((name) => `docs/pictures/${name}`);
   for (const name of ['packaging/drbd-alerts.yml', 'grammar/options.json', ...pictures])
     write(docPath(name), text(name));
-  write('usr/share/doc/udrbd/copyright', `${text('LICENSE')}\n${text('dist/licenses.txt')}`);
+  write(
+    'usr/share/doc/udrbd/copyright',
+    `${text('LICENSE')}\n${text('dist/licenses.txt')}\nNode.js: see /usr/lib/udrbd/runtime/LICENSE\n`,
+  );
 }
 
 /** `zshFolder`: where the distribution's zsh looks for completions. */
@@ -106,4 +116,4 @@ function addCommonFiles(zshFolder) {
   fs.chmodSync(tree, 0o755);
 }
 
-module.exports = { addCommonFiles, text, tree, write };
+module.exports = { addCommonFiles, addInstallation, text, tree, write };

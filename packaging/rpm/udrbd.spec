@@ -10,8 +10,7 @@ Release: @RELEASE@
 Summary: @SUMMARY@
 License: @LICENSE@
 AutoReqProv: no
-Requires: nodejs >= 1:26
-Requires: libstdc++, libzstd, lz4-libs, xz-libs, util-linux
+Requires: libatomic, libstdc++, libzstd, lz4-libs, xz-libs, util-linux
 Recommends: kmod
 # They have the same files, and rpm cannot set files aside.
 Conflicts: drbd-utils, drbd84-utils, drbd90-utils, drbd9x-utils, drbd-proxy
@@ -36,16 +35,18 @@ fi
 
 %preun
 [ "$1" = 0 ] || exit 0
-systemctl --quiet disable drbd.service drbdd.service drbd-proxy.service || :
 set -- remove
 @PRERM@
+systemctl --quiet disable drbd.service drbdd.service drbd-proxy.service || :
 
 %postun
+[ "$1" != 0 ] || find /etc/systemd/system -name 'drbd*' -xtype l -delete || :
 [ ! -d /run/systemd/system ] || systemctl daemon-reload || :
 
 %files
 %config(noreplace) /etc/drbd.conf
 %dir /etc/drbd.d
+%config(noreplace) /etc/needrestart/restart.d/drbdd.service
 # An agent that an administrator has put there stays.
 %config(noreplace) /usr/lib/ocf/resource.d/linbit/drbd
 /usr/lib/drbd

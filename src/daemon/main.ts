@@ -34,6 +34,8 @@ import { becomeSupervisorIfMain } from './process/main-process';
 import { readResyncLimit } from './module-files/resync-limit';
 import { notify, ServiceManager } from './process/service-manager';
 import { standFor } from './process/stand-by';
+import { leaveDaemonRunning } from './process/unit-restart';
+import { applySettings, settingsWords } from './restart/new-settings';
 import { acceptFrom, readPredecessor } from './restart/inheritance';
 import { SupervisorLink } from './restart/supervisor-link';
 import { TRIAL_ANSWER } from './restart/trial-start';
@@ -51,6 +53,9 @@ const EX_CONFIG = 78;
 interface Options {
   readonly detach?: boolean;
   readonly reload?: boolean;
+  readonly applySettings?: boolean;
+  readonly settings?: string;
+  readonly beforeStop?: string;
   readonly trial?: boolean;
   readonly verbose?: boolean;
 }
@@ -110,6 +115,7 @@ async function blockDevicesOf(
 async function serve(options: Options): Promise<void> {
   const { env } = process;
   const isTrial = options.trial === true;
+  if (options.settings !== undefined) applySettings(options.settings, env, isTrial);
   const flags = options.verbose === true ? ['--verbose'] : [];
   const command = [...daemonCommand({}), ...flags];
   const directory = runDirectoryPath(env);
@@ -203,9 +209,10 @@ async function yieldTo(directory: string, log: DaemonLog, isInForeground: boolea
   process.exit(asked ? 0 : 1);
 }
 
-async function reload(): Promise<void> {
+async function reload(withSettings: boolean): Promise<void> {
+  const command = [...daemonCommand(process.env), ...(withSettings ? settingsWords(process.env) : [])];
   const client = await connectToDaemon({ env: process.env, start: false });
-  const reply = await client.reload(daemonCommand(process.env)).catch((error: unknown) => {
+  const reply = await client.reload(command).catch((error: unknown) => {
     if (!errorMessage(error).startsWith('invalid control message')) throw error;
     const advice = 'Stop using its devices, then stop and start the daemon.';
     return {
@@ -216,6 +223,12 @@ async function reload(): Promise<void> {
   client.close();
   for (const text of reply.infoTexts) say(`drbdd: ${text}`);
   if (reply.infoTexts.length > 0 || !isSuccess(reply.code)) process.exitCode = 1;
+}
+
+async function beforeStop(unit: string): Promise<void> {
+  if (!(await leaveDaemonRunning(unit, process.env))) return;
+  say('drbdd: resources are up, so the daemon is reloaded in place of a restart');
+  await reload(true);
 }
 
 async function detach(): Promise<void> {
@@ -229,13 +242,17 @@ async function main(): Promise<void> {
     .version(release)
     .option('-d, --detach', 'run in the background; returns when the daemon listens')
     .option('--reload', 'replace the running daemon by this program; devices stay in use')
+    .option('--apply-settings', "with --reload: the daemon's UDRBD_ variables become this command's")
+    .addOption(new Option('--settings <json>').hideHelp())
+    .addOption(new Option('--before-stop <unit>').hideHelp())
     .addOption(new Option('--trial').hideHelp())
     .option('-v, --verbose', 'log debug lines too')
     .addHelpText('after', ENVIRONMENT_HELP);
   program.parse();
   const options = program.opts<Options>();
   try {
-    if (options.reload === true) await reload();
+    if (options.reload === true) await reload(options.applySettings === true);
+    else if (options.beforeStop !== undefined) await beforeStop(options.beforeStop);
     else await (options.detach === true ? detach() : serve(options));
   } catch (error) {
     if (!(error instanceof ControlError)) throw error;

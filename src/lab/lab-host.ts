@@ -1,6 +1,7 @@
 /** A host of the lab: a directory with everything that a machine would have for DRBD. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { nodeFolders } from '../control/program/node-folder';
 import { failureDirectory } from '../daemon/lab-failures/failure-files';
 
 export interface LabHost {
@@ -71,7 +72,7 @@ function ownVariables(host: LabHost, configFile: string): Record<string, string>
 
 /** The environment of a program on that host: our programs come first. */
 export function hostEnvironment(host: LabHost, configFile: string): NodeJS.ProcessEnv {
-  const searchPath = `${programDirectory()}:${path.dirname(process.execPath)}:${process.env.PATH ?? '/usr/bin:/bin'}`;
+  const searchPath = [programDirectory(), ...nodeFolders(), process.env.PATH ?? '/usr/bin:/bin'].join(':');
   const environment: NodeJS.ProcessEnv = {
     ...process.env,
     PATH: searchPath,

@@ -1,7 +1,8 @@
-/** `udrbd install-units`: for an installation by npm, what the Debian package puts in place for systemd and udev. */
+/** `udrbd install-units`: for an installation by npm or from the tar archive, what the Debian package puts in place for systemd and udev. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';
+import { nodeFolders } from '../control/program/node-folder';
 import { programDirectory } from '../lab/lab-host';
 import { isInstalled, run } from './join/programs';
 import { putFile, readIfThere, removeFiles } from './join/put-file';
@@ -13,26 +14,27 @@ const SYSTEM_PATH = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin
 
 /** By the place where they belong. Units in /etc take precedence over those of drbd-utils. */
 function systemFiles(): ReadonlyMap<string, string> {
-  const [bin, node] = [programDirectory(), path.dirname(process.execPath)];
+  const bin = programDirectory();
   const packaging = path.join(bin, '../packaging');
   if (!fs.existsSync(packaging))
     throw new SetupError('the package of this installation has put the units in place');
-  for (const folder of [bin, node])
+  for (const folder of [bin, ...nodeFolders()])
     if (!/^[\w@+./-]+$/.test(folder))
       throw new SetupError(`a unit cannot name ${folder}: install udrbd and Node.js in a plain path`);
-  const searchPath = [...new Set([bin, node, ...SYSTEM_PATH])].join(':');
+  const searchPath = [...new Set([bin, ...nodeFolders(), ...SYSTEM_PATH])].join(':');
   const placed = (name: string): string =>
     fs
       .readFileSync(path.join(packaging, name), 'utf8')
       .replace(/\/usr\/bin\/(?=u?drbd)/g, `${bin}/`)
       .replace(/^\[Service\]\n/m, `$&Environment=PATH=${searchPath}\n`)
       .replace(/^#!.*\n/, `$&PATH=${searchPath}\n`) + MARK;
-  // A daemon without root is set up by hand (packaging/README.md).
+  // A daemon without root is set up by hand (docs/install.md).
   const units = fs.readdirSync(path.join(packaging, 'systemd')).filter((name) => !name.includes('files'));
   return new Map([
     ...units.map((name) => [`/etc/systemd/system/${name}`, placed(`systemd/${name}`)] as const),
     ['/etc/tmpfiles.d/udrbd.conf', placed('tmpfiles.d/udrbd.conf')],
     ['/etc/udev/rules.d/66-udrbd.rules', placed('udev/66-udrbd.rules')],
+    ['/etc/needrestart/restart.d/drbdd.service', placed('needrestart/drbdd.service')],
     [SHIM, placed('drbd-service-shim.sh')],
   ]);
 }
@@ -53,7 +55,7 @@ function installUnits({
     if (remove && isOurs(file)) removeFiles(file);
     // That of drbd-utils belongs to its package.
     const isTheirs = place === SHIM && fs.existsSync(file) && !isOurs(file);
-    if (!remove && !isTheirs) putFile(file, text, place === SHIM ? 0o755 : 0o644);
+    if (!remove && !isTheirs) putFile(file, text, text.startsWith('#!') ? 0o755 : 0o644);
   }
   if (!isLive) return;
   run('systemctl', 'daemon-reload');
@@ -64,7 +66,7 @@ function installUnits({
 export const unitsCommand = (): Command =>
   new Command('install-units')
     .description(
-      'after an installation by npm: put the systemd units in place, so that resources start at boot',
+      'after an installation by npm or from the tar archive: put the systemd units in place, so that resources start at boot',
     )
     .option('--root <folder>', 'write below this folder, and do not tell systemd')
     .option('--remove', 'delete them again')

@@ -1,5 +1,5 @@
 /**
- * Debian 13 with drbd-utils and Pacemaker from its own packages, this Node and ours (`npm run deb`), and hosts made of it
+ * Debian 13 with drbd-utils and Pacemaker from its own packages, no Node, and ours (`npm run package deb`), and hosts made of it
  * that boot systemd (hosts.sh). All of it lies in memory.
  */
 import { execFile, execFileSync, spawnSync } from 'node:child_process';
@@ -34,7 +34,7 @@ export interface Answer {
 
 export class DebianHosts {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-clients-'));
-  private readonly root = ready ?? path.join(this.folder, 'debian');
+  readonly root = ready ?? path.join(this.folder, 'debian');
   readonly base = path.join(this.folder, path.basename(this.folder));
   private opened: Promise<unknown> | undefined;
 
@@ -44,20 +44,22 @@ export class DebianHosts {
   }
 
   /** Debian with its packages and `more` of them, and ours as /udrbd.deb. */
-  async install(more: string): Promise<void> {
-    const [made] = await Promise.all([this.makePackage(), this.installDebian(more)]);
+  install(more: string): Promise<void> {
+    return this.installOnly('trixie', `${packages} ${more}`);
+  }
+  async installOnly(release: string, wanted: string): Promise<void> {
+    const [made] = await Promise.all([this.makePackage(), this.installDebian(release, wanted)]);
     fs.copyFileSync(made, path.join(this.root, 'udrbd.deb'));
   }
-  private async installDebian(more: string): Promise<void> {
+  private async installDebian(release: string, wanted: string): Promise<void> {
     if (ready !== undefined) return;
-    const options = ['--variant=essential', `--include=${packages} ${more}`, '--aptopt=Acquire::Retries "5"'];
-    await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', 'trixie', this.root], {
+    const options = ['--variant=essential', `--include=${wanted}`, '--aptopt=Acquire::Retries "5"'];
+    await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', release, this.root], {
       maxBuffer: 1 << 26,
     });
-    await this.installNode();
   }
-  /** Debian's own is too old. Users take a package `nodejs` from elsewhere. */
-  private async installNode(): Promise<void> {
+  /** Release 0.2 depends on a package `nodejs`, which its users took from elsewhere: this makes /nodejs.deb. */
+  async packNode(): Promise<void> {
     const tree = path.join(this.root, 'nodejs');
     for (const name of ['DEBIAN', 'usr/bin']) fs.mkdirSync(path.join(tree, name), { recursive: true });
     fs.copyFileSync(process.execPath, path.join(tree, 'usr/bin/node'));
@@ -65,13 +67,11 @@ export class DebianHosts {
       path.join(tree, 'DEBIAN/control'),
       `Package: nodejs\nVersion: ${process.versions.node}\nArchitecture: all\nMaintainer: udrbd\nDescription: Node.js\n`,
     );
-    await this.inRoot('dpkg-deb -Znone -b /nodejs && dpkg -i /nodejs.deb && rm -r /nodejs /nodejs.deb');
+    await this.inRoot('dpkg-deb -Znone -b /nodejs && rm -r /nodejs');
   }
   private async makePackage(): Promise<string> {
     const program = path.join(SOURCES, 'scripts/make-deb.cjs');
-    // Packed fast, not small.
-    const env = { ...process.env, DPKG_DEB_COMPRESSOR_TYPE: 'gzip', DPKG_DEB_COMPRESSOR_LEVEL: '1' };
-    return (await execute(process.execPath, [program, this.folder], { env })).stdout.trim();
+    return (await execute(process.execPath, [program, this.folder])).stdout.trim();
   }
   /** What commands print that run in the root while no host does; they must succeed. */
   async inRoot(script: string): Promise<string> {

@@ -52,30 +52,42 @@ function steps(yaml: string, name: string): readonly string[] {
   ];
 }
 
-test('the steps of the action for GitHub', async () => {
-  const [look = '', install = '', run = '', ...others] = steps(read('action.yml'), 'run');
-  expect(others).toEqual([]);
-  const added = path.join(user.folder, 'path');
-  const github = {
-    PATH: `${path.dirname(process.execPath)}:/usr/bin:/bin`,
-    GITHUB_ACTION_PATH: root,
-    GITHUB_PATH: added,
-    GITHUB_OUTPUT: path.join(user.folder, 'output'),
-  };
-  expect(await bash(look, github)).toMatchObject({ code: 0 });
-  expect(fs.existsSync(github.GITHUB_OUTPUT)).toBe(false);
-  expect(await bash(`node() { return 1; }\n${look}`, github)).toMatchObject({ code: 0 });
-  expect(fs.readFileSync(github.GITHUB_OUTPUT, 'utf8')).toBe('missing=true\n');
-  expect(await bash(install, github)).toMatchObject({ code: 0 });
-  const inputs = {
-    LAB_COMMAND: 'udrbd lab status --check\nexit 4',
-    LAB_HOSTS: '1',
-    LAB_OPTIONS: '--size 4M',
-  };
-  const PATH = `${fs.readFileSync(added, 'utf8').trim()}:${github.PATH}`;
-  expect(await bash(run, { ...inputs, PATH, LAB_ARTIFACTS: 'kept' })).toEqual({ code: 4, text: '' });
-  expect(fs.readdirSync(path.join(user.folder, 'kept'))).toContain('alpha.log');
-});
+test.each(['26', 'too old'])(
+  'the steps of the action for GitHub leave the Node of the job alone: %s',
+  async (kind) => {
+    const [install = '', run = '', ...others] = steps(read('action.yml'), 'run');
+    expect(others).toEqual([]);
+    const job = fs.mkdtempSync(path.join(user.folder, 'job-'));
+    // The action's clone is built, the mirror has this Node, and npm has nothing to do.
+    const prepare = `cd ${job}; mkdir -p action own mirror/latest-v26.x node/bin
+    cp -r ${root}/{bin,dist,package.json} action; ln -s /bin/true own/npm; ln -s /bin/true node/bin/npm
+    printf '#!/bin/sh\\nexec ${kind === '26' ? `${process.execPath} "$@"` : 'false'}\\n' >own/node; chmod +x own/node
+    ln -s ${process.execPath} node/bin/node; tar -czf mirror/latest-v26.x/node-v26-linux-x64.tar.gz node
+    cd mirror/latest-v26.x; sha256sum *.gz >SHASUMS256.txt`;
+    expect(await bash(prepare)).toEqual({ code: 0, text: '' });
+    const added = path.join(job, 'path');
+    const github = {
+      PATH: `${job}/own:/usr/bin:/bin`,
+      GITHUB_ACTION_PATH: `${job}/action`,
+      GITHUB_PATH: added,
+      RUNNER_TEMP: job,
+      RUNNER_ARCH: 'X64',
+      NODEJS_ORG_MIRROR: `file://${job}/mirror`,
+    };
+    expect(await bash(install, github)).toEqual({ code: 0, text: '' });
+    const inputs = {
+      LAB_COMMAND: 'udrbd lab exec alpha -- drbdadm role r0; command -v node\nexit 4',
+      LAB_HOSTS: '1',
+      LAB_OPTIONS: '--size 4M',
+    };
+    const PATH = `${fs.readFileSync(added, 'utf8').trim()}:${github.PATH}`;
+    expect(await bash(run, { ...inputs, PATH, LAB_ARTIFACTS: 'kept' })).toEqual({
+      code: 4,
+      text: `Secondary\n${job}/own/node\n`,
+    });
+    expect(fs.readdirSync(path.join(user.folder, 'kept'))).toContain('alpha.log');
+  },
+);
 
 test('the scripts of the template for GitLab', async () => {
   const yaml = read('templates/lab.yml');

@@ -86,7 +86,7 @@ test('npm install from a git address', async () => {
   const project = path.join(folder, 'project');
   fs.mkdirSync(project);
   fs.writeFileSync(path.join(project, 'package.json'), '{}');
-  await npm(project, 'install', '--no-audit', '--no-fund', `git+file://${repository}`);
+  await npm(project, 'install', '--no-audit', '--no-fund', '--allow-git=all', `git+file://${repository}`);
   await playsDemo(path.join(project, 'node_modules/.bin/udrbd'));
 });
 

@@ -84,6 +84,22 @@ onMachine('a file system that requires its resource is unmounted while the daemo
   await host.powerOff(LIMIT);
 });
 
+onMachine(
+  'a file system that was mounted by hand outlives a restart, and the shutdown after it',
+  async () => {
+    await makeReady(host, 1);
+    await host.sh(`
+    mount /dev/drbd0 /srv/0; systemctl restart drbdd
+    head -c 20M /dev/urandom >/srv/0/data
+    sha256sum /srv/0/data >/root/sums`);
+    await host.powerOff(LIMIT);
+    await host.boot();
+    expect(await host.sh('mount /dev/drbd0 /srv/0; sha256sum -c /root/sums')).toBe('/srv/0/data: OK\n');
+    expect(host.journal()).toContain('reloaded in place of a restart');
+    expect(host.journal()).not.toMatch(NEVER);
+  },
+);
+
 onMachine('a Primary whose peer is not to be reached any more does not hold up the shutdown', async () => {
   // The first command has systemd start the daemon. The peer is a second one on the same machine, with addresses that are
   // gone before the end.

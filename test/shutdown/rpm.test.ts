@@ -7,7 +7,7 @@ import { areInstalled } from '../programs';
 import { SystemdHost, whatIsMissingToBoot } from './systemd-host';
 
 const AGENTS = '/usr/lib/ocf/resource.d/linbit';
-const README = fs.readFileSync(path.resolve(__dirname, '../../packaging/README.md'), 'utf8');
+const README = fs.readFileSync(path.resolve(__dirname, '../../docs/install.md'), 'utf8');
 const COPY_AGENT = /^agents=[^`]*/m.exec(README)?.[0];
 
 const missing = whatIsMissingToBoot();
@@ -37,8 +37,6 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
   host = new SystemdHost(false);
   for (const release of ['1', '2']) host.write(`/root/${release}.rpm`, build(release));
   await host.boot();
-  // Where the package nodejs has it: RPM's scripts do not look in /usr/local.
-  await host.sh('[ /usr/bin/node -ef "$(command -v node)" ] || ln -sf "$(command -v node)" /usr/bin/node');
   const installed = await host.sh(`rm -rf /etc/drbd.conf /etc/drbd.d /var/lib/drbd
     cp -a --parents ${AGENTS} /root; rm -r ${AGENTS}
     rpm --install --nodeps /root/1.rpm; systemctl is-enabled drbdd; systemctl is-active drbdd; rpm --verify --nodeps udrbd`);
@@ -47,7 +45,11 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
   await host.sh(`echo '${RESOURCE}' >/etc/drbd.d/r0.res; truncate -s 32M /var/disk0
     drbdadm create-md --force r0; drbdadm up r0; drbdadm primary --force r0
     mkfs.ext4 -q /dev/drbd0; mount /dev/drbd0 /srv; echo before >/srv/file
-    rpm --upgrade --nodeps /root/2.rpm; echo after >>/srv/file; sync -f /srv; umount /srv`);
+    rpm --upgrade --nodeps /root/2.rpm; echo after >>/srv/file; sync -f /srv`);
+  expect(await host.sh('rpm --erase udrbd 2>&1 || systemctl is-enabled drbdd')).toMatch(
+    /in use: r0[^]*\nenabled\n$/,
+  );
+  await host.sh('umount /srv; until drbdadm secondary r0; do sleep 0.2; done');
   expect(await host.sh("rpm --query --queryformat '%{RELEASE} ' udrbd; drbdadm dstate r0")).toBe(
     '2 UpToDate\n',
   );

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { nodeFolders } from '../../control/program/node-folder';
 import { shellStatus, startProgram } from '../../control/program/run-to-end';
 import { errorMessage } from '../../control/program/system-error';
 import { ConfiguredHandlers } from './configured-handlers';
@@ -70,7 +71,8 @@ function hasOtherNode(folder: string): boolean {
 function searchPath(searched: string | undefined, own: OwnHelper | undefined): string {
   const folders = searched === undefined ? [] : searched.split(':');
   if (own !== undefined) folders.unshift(path.dirname(own.launcher));
-  const node = path.dirname(process.execPath);
+  const [node] = nodeFolders();
+  if (node === undefined) return folders.join(':');
   const other = folders.findIndex(hasOtherNode);
   if (!(other < 0 ? folders : folders.slice(0, other)).includes(node))
     folders.splice(other < 0 ? folders.length : other, 0, node);

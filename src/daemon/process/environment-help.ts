@@ -7,6 +7,9 @@ Environment (all variables are in drbdd(8)):
   UDRBD_BLOCK_DEVICES         yes or no: create /dev/drbdN (needs root)
   UDRBD_BLOCK_DRIVER          auto, ublk or loop: what /dev/drbdN is
   UDRBD_DEVICE_DIR            directory to use instead of /dev
+  UDRBD_DISK_IO               auto, threads or cached: how disks are reached
+  UDRBD_POLL_MICROSECONDS     how long to poll between requests (default 300)
+  UDRBD_METRICS               HOST:PORT, or "socket": where to serve metrics
   UDRBD_NBD_LISTEN            HOST:PORT on which to serve all volumes over NBD
   UDRBD_NBD_ALLOW             addresses and networks that may connect there
   UDRBD_NBD_READ_ONLY         yes: refuse writes there

@@ -6,7 +6,13 @@ import path from 'node:path';
 /** Milliseconds. */
 const PATIENCE = 30_000;
 /** What only one daemon at a time can have. */
-const NOT_ON_TRIAL = ['NBD_LISTEN', 'METRICS', 'MODULE_PARAMETERS', 'DEBUG_DIRECTORY', 'KERNEL_LOG'];
+export const NOT_ON_TRIAL = [
+  'NBD_LISTEN',
+  'METRICS',
+  'MODULE_PARAMETERS',
+  'DEBUG_DIRECTORY',
+  'KERNEL_LOG',
+].map((name) => `UDRBD_${name}`);
 
 /** A daemon that is started with `--trial` prints this when it could serve, and ends. */
 export const TRIAL_ANSWER = 'drbdd reads format 2\n';
@@ -19,7 +25,7 @@ export async function whyItDoesNotStart(
 ): Promise<string | undefined> {
   const [program = '', ...words] = command;
   const directory = path.join(runDirectory, 'try');
-  const without = Object.fromEntries(NOT_ON_TRIAL.map((name) => [`UDRBD_${name}`, undefined]));
+  const without = Object.fromEntries(NOT_ON_TRIAL.map((name) => [name, undefined]));
   const env = { ...environment, ...without, UDRBD_RUN_DIR: directory };
   const options = { env, cwd: '/', timeout: PATIENCE, killSignal: 'SIGKILL' } as const;
   const reason = await new Promise<string | undefined>((resolve) =>

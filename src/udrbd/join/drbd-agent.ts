@@ -10,6 +10,6 @@ export function missingAgent(root = ''): string[] {
   if (agent !== undefined && (!agent.includes(WRAPPED) || fs.existsSync(`${folder}/${WRAPPED}`))) return [];
   // udrbd's RPM conflicts with drbd-utils.
   return fs.existsSync(`${root}/etc/redhat-release`)
-    ? ['the agent ocf:linbit:drbd (see /usr/share/doc/udrbd/packaging/README.md)']
+    ? ['the agent ocf:linbit:drbd (see /usr/share/doc/udrbd/install.md)']
     : ['drbd-utils'];
 }

@@ -5,6 +5,7 @@ import { runNow } from '../../control/program/run-to-end';
 import { shellWord } from '../../control/program/shell';
 import { errorCode, errorText } from '../../control/program/system-error';
 import { programDirectory } from '../../lab/lab-host';
+import { nodeFolders } from '../../control/program/node-folder';
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { pause } from './resource-state';
@@ -14,7 +15,7 @@ type CommandLine = readonly [program: string, ...words: string[]];
 /** Ours first: drbd-utils may have its own. */
 const searchPath = (): string[] => [
   programDirectory(),
-  path.dirname(process.execPath),
+  ...nodeFolders(),
   ...(process.env.PATH ?? '').split(':').filter((folder) => folder !== ''),
   ...['/usr/sbin', '/usr/bin', '/sbin', '/bin'],
 ];
