@@ -66,7 +66,7 @@ test("a setting stays text in the node's unit", () => {
   const template = fs.readFileSync(`${SOURCES}/packaging/systemd/drbdd.service`, 'utf8');
   const lines = unitText(template, '/opt/a b', { NAME: '5% "$&" \\' }).split('\n');
   expect(lines).toContain('Environment="NAME=5%% \\"$&\\" \\\\"');
-  expect(lines).toContain('ExecReload="/opt/a b/bin/node" "/opt/a b/bin/drbdd" --reload');
+  expect(lines).toContain('ExecReload="/opt/a b/bin/node" "/opt/a b/bin/drbdd" --reload --apply-settings');
 });
 
 test('the cgroups of process 1 are found under v2, and under v1 with joint controllers', () => {

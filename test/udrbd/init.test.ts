@@ -256,6 +256,7 @@ test.each(
   const root = path.join(__dirname, '../..');
   const ask = `. "$0"; COMP_WORDS=(udrbd ${name} -); COMP_CWORD=2; _udrbd; echo "\${COMPREPLY[@]}"`;
   const { stdout } = spawnSync('bash', ['-c', ask, path.join(root, 'packaging/completions/udrbd')], {
+    env: { PATH: `${root}/bin:${process.env.PATH}` },
     encoding: 'utf8',
   });
   expect(stdout.trim().split(' ').sort()).toEqual([...options, '--help'].sort());
