@@ -59,8 +59,8 @@ test.each(['26', 'too old'])(
     expect(others).toEqual([]);
     const job = fs.mkdtempSync(path.join(user.folder, 'job-'));
     // The action's clone is built, the mirror has this Node, and npm has nothing to do.
-    const prepare = `cd ${job}; mkdir -p action own mirror/latest-v26.x node/bin
-    cp -r ${root}/{bin,dist,package.json} action; ln -s /bin/true own/npm; ln -s /bin/true node/bin/npm
+    const prepare = `cd ${job}; mkdir -p action/scripts own mirror/latest-v26.x node/bin
+    cp -r ${root}/{bin,dist,package.json} action; touch action/scripts/setup.cjs; ln -s /bin/true node/bin/npm
     printf '#!/bin/sh\\nexec ${kind === '26' ? `${process.execPath} "$@"` : 'false'}\\n' >own/node; chmod +x own/node
     ln -s ${process.execPath} node/bin/node; tar -czf mirror/latest-v26.x/node-v26-linux-x64.tar.gz node
     cd mirror/latest-v26.x; sha256sum *.gz >SHASUMS256.txt`;

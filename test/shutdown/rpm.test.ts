@@ -49,7 +49,7 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
   expect(await host.sh('rpm --erase udrbd 2>&1 || systemctl is-enabled drbdd')).toMatch(
     /in use: r0[^]*\nenabled\n$/,
   );
-  await host.sh('umount /srv; until drbdadm secondary r0; do sleep 0.2; done');
+  await host.sh('umount /srv');
   expect(await host.sh("rpm --query --queryformat '%{RELEASE} ' udrbd; drbdadm dstate r0")).toBe(
     '2 UpToDate\n',
   );
@@ -61,7 +61,7 @@ onMachine('it is installed, upgraded under a mounted file system, and removed', 
     OCF_ROOT=/usr/lib/ocf OCF_RESKEY_drbd_resource=r0 OCF_RESKEY_CRM_meta_interval=0 ${AGENTS}/drbd monitor >&2 || echo $?`);
   expect(monitored).toBe('8\n');
 
-  const left = await host.sh(`rpm --erase udrbd
+  const left = await host.sh(`drbdadm secondary r0; rpm --erase udrbd
     ls -d /usr/lib/udrbd /usr/sbin/drbdd /dev/drbd0 /run/udrbd/control.sock /etc/systemd/system/*/drbd* /etc/drbd.d/* 2>/dev/null || :
     debugfs -R 'cat /file' /var/disk0 2>/dev/null`);
   expect(left).toBe('/etc/drbd.d/r0.res\nbefore\nafter\n');

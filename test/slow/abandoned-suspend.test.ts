@@ -41,6 +41,6 @@ onMachine('a suspend-io that is killed or cancelled is undone, and a lost peer i
     await lab.untilSays('umount mnt && echo unmounted', /unmounted/);
 
     await lab.sh('on alpha drbdadm secondary r0 && on alpha drbdadm disconnect r0');
-    expect(await lab.sh(`${SUSPEND} 2>&1 && ${RESUME}`)).toContain('beta is not Connected and UpToDate');
+    expect(await lab.refused(SUSPEND)).toContain('This host is not connected to beta');
   }),
 );
