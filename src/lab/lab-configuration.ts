@@ -1,6 +1,7 @@
 /** The drbd.conf of a lab. */
 import path from 'node:path';
 import { optionsInSection } from '../options/catalogue';
+import { type OptionSpec } from '../options/option-spec';
 import { checkConfigValue, describeProblem } from '../options/value';
 import { LabError } from './lab-error';
 import { type LabHost } from './lab-host';
@@ -33,9 +34,13 @@ export function diskFiles(directory: string, { resources, volumes }: LabShape): 
 const diskFile = (directory: string, minor: number, volumes: number): string =>
   path.join(directory, minor === 0 ? 'disk' : `disk-r${Math.floor(minor / volumes)}-${minor % volumes}`);
 
-/** `NAME=VALUE` as a statement, with the section it belongs to. */
-export function optionStatement(text: string): { readonly section: string; readonly statement: string } {
-  const match = /^(?:([a-z]+)\.)?([a-z][a-z0-9-]*)=([^"\n]+)$/.exec(text);
+/** The option that `NAME=VALUE` names, with the section it belongs to. The value may be missing, and is not checked. */
+export function namedOption(text: string): {
+  readonly section: string;
+  readonly option: OptionSpec;
+  readonly value: string;
+} {
+  const match = /^(?:([a-z]+)\.)?([a-z][a-z0-9-]*)=([^"\n]*)$/.exec(text);
   const [, wanted, name = '', value = ''] = match ?? [];
   const [found] = SECTIONS.filter((one) => wanted === undefined || wanted === one).flatMap((section) =>
     optionsInSection(section)
@@ -44,10 +49,15 @@ export function optionStatement(text: string): { readonly section: string; reado
   );
   if (found === undefined)
     throw new LabError(`'${text}' is not an option of drbd.conf: write for example quorum=majority.`);
-  const { section, option } = found;
+  return { ...found, value };
+}
+/** `NAME=VALUE` as a statement. */
+export function optionStatement(text: string): { readonly section: string; readonly statement: string } {
+  const { section, option, value } = namedOption(text);
+  if (value === '') throw new LabError(`'${text}' has no value: write for example quorum=majority.`);
   const problem = checkConfigValue(option, value);
   if (problem !== undefined) throw new LabError(`The value in '${text}' is ${describeProblem(problem)}`);
-  return { section, statement: `${name} ${/^[\w.-]+$/.test(value) ? value : `"${value}"`};` };
+  return { section, statement: `${option.name} ${/^[\w.-]+$/.test(value) ? value : `"${value}"`};` };
 }
 function optionSections(options: readonly string[]): string {
   const statements = ['net.protocol=C', ...options].map(optionStatement);

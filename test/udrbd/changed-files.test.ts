@@ -90,7 +90,8 @@ test('--option sets, replaces and takes out, and refuses what drbdadm would', ()
   ]);
   expect(set.text).not.toContain('every connected disk has it');
   expect(() => changed(start, { option: ['max-bufers=1'] })).toThrow('not an option');
-  expect(() => changed(start, { option: ['max-buffers=many'] })).toThrow('cannot be used');
+  expect(() => changed(start, { option: ['max-buffers=many'] })).toThrow('is not a number');
+  expect(changed(start, { option: ['disk-timeout='] }).text).not.toContain('disk-timeout');
   expect(() => changed(start, { option: ['shared-secret=a'] })).toThrow('cannot set');
 });
 

@@ -1,5 +1,5 @@
 /** Changes a resource file statement by statement. All else stays as it was written, with its comments. */
-import { optionStatement } from '../../lab/lab-configuration';
+import { namedOption, optionStatement } from '../../lab/lab-configuration';
 import { fromBytes, toBytes } from '../../language/characters';
 import { type Cluster } from '../cluster';
 import { hasHistory, isHandEdited } from '../file-history';
@@ -139,13 +139,13 @@ export function withTimeouts(text: string, cluster: Cluster): string {
 /** `NAME=VALUE` sets an option of the resource, and `NAME=` takes it out. */
 export function withOption(text: string, given: string, cluster: Cluster): string {
   const isRemoval = /^[^=]+=$/.test(given);
-  const { section, statement } = optionStatement(isRemoval ? `${given}none` : given);
-  const [name = ''] = statement.split(' ');
+  const { section, option } = namedOption(given);
+  const { name } = option;
   if (SET_BY_INIT.test(name)) throw new SetupError(`--option cannot set ${name}: init and its --tls do`);
   const resource = resourceOf(toBytes(text));
   const sections = childrenOf(resource).filter((one) => keyOf(one) === `${section} {`);
   const present = [resource, ...sections].flatMap(childrenOf).filter((one) => keyOf(one) === name);
-  const wanted = isRemoval ? '' : toBytes(statement);
+  const wanted = isRemoval ? '' : toBytes(optionStatement(given).statement);
   const ofInit = child(child(resourceOf(toBytes(resourceFile(cluster))), `${section} {`), name);
   const edits = present.map((one): Edit => {
     // What init says above it is about its own value.
