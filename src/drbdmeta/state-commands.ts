@@ -5,7 +5,7 @@ import { hasCounters, type MetaRecord } from '../metadata/meta-record';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
 import { daySlot } from './day-zero';
 import { freeSlot } from './free-slot';
-import { isVoteFor, removeVotes } from '../control/votes/vote-files';
+import { forgetVoter, isVoteFor, removeVotes, type Vote } from '../control/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
 import { noMetaDataText } from './dump-superblock';
 import { closeMetaData, openMetaData, uuidText, writeSuperblock, type MetaData } from './open-meta-data';
@@ -127,13 +127,19 @@ function wipe(tool: Tool, md: MetaData): number {
 }
 
 /** The minor alone may be another resource's by now, and the UUID alone a clone's. */
-function deleteVote({ host, minor }: Tool, { record }: MetaData): void {
-  if (host.votesFolder === undefined) return;
-  const known = [record.currentUuid, ...record.peers.map((peer) => peer.bitmapUuid), ...record.historyUuids];
-  removeVotes(
-    host.votesFolder,
-    (vote) => vote.minor === minor && known.some((uuid) => isVoteFor(vote, uuid)),
-  );
+const isVoteOf =
+  ({ minor }: Tool, { record }: MetaData) =>
+  (vote: Vote): boolean => {
+    const known = [
+      record.currentUuid,
+      ...record.peers.map((peer) => peer.bitmapUuid),
+      ...record.historyUuids,
+    ];
+    return vote.minor === minor && known.some((uuid) => isVoteFor(vote, uuid));
+  };
+
+function deleteVote(tool: Tool, md: MetaData): void {
+  if (tool.host.votesFolder !== undefined) removeVotes(tool.host.votesFolder, isVoteOf(tool, md));
 }
 
 export function forgetPeer(tool: Tool): number {
@@ -142,6 +148,8 @@ export function forgetPeer(tool: Tool): number {
     const { record } = md;
     const peer = record.peers[node];
     if (tool.format !== 'v09' || peer === undefined) return refuse(10, `forget-peer needs v09 meta data\n`);
+    if (tool.host.votesFolder !== undefined && !tool.options.dryRun)
+      forgetVoter(tool.host.votesFolder, isVoteOf(tool, md), node, record.nodeId);
     if (peer.bitmapIndex >= 0) freeSlot(md, peer.bitmapIndex);
     const { bitmapUuid = 0n, bitmapDagtag = 0n } = record.peers[daySlot(record) ?? -1] ?? {};
     Object.assign(peer, { bitmapIndex: -1, flags: 0, bitmapUuid, bitmapDagtag });

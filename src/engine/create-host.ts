@@ -16,7 +16,7 @@ import { type EnginePorts } from './ports';
 import { afterCommit } from './reactions/after-commit';
 import { finishChange } from './reactions/finish-actions';
 import { changeState } from './state/transaction';
-import { storeVote } from './uuid/store-vote';
+import { storeVote, voteProgressed } from './uuid/store-vote';
 
 /** A DRBD host without resources. Requests enter by `handleRequest` (admin/handle-request.ts). */
 export function createHost(ports: EnginePorts, settings: HostSettings): Host {
@@ -39,6 +39,7 @@ export function createHost(ports: EnginePorts, settings: HostSettings): Host {
       requestsMayGoOn: goOnSoon,
       newCurrentUuidSettled,
       storeVote,
+      voteProgressed,
       newUuidAnnounced: awaitUuidConfirmation,
       newUuidStored,
       createNeededUuid,

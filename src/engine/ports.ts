@@ -9,6 +9,7 @@
  */
 
 import { type SocketAddress } from '../control/contract/snapshot';
+import { type Membership } from '../control/contract/membership';
 
 /** 0 is success; anything else is a positive errno of `Errno`. */
 export type ErrnoCode = number;
@@ -303,18 +304,18 @@ export interface SharedMemory {
   release(minor: number): void;
 }
 
-/**
- * For each volume, the newest current UUID under which this node has worked. It is kept on the host's own storage, so it outlasts a
- * failed disk and a restart.
- */
+export interface Vote {
+  /** The newest current UUID under which this node has worked; 0: there is none. */
+  readonly uuid: bigint;
+  readonly membership: Membership;
+}
+
+/** A vote for each volume. It is kept on the host's own storage, so it outlasts a failed disk and a restart. */
 export interface StoredVotes {
-  /** 0: there is none. It does not wait for storage. */
-  recall(resource: string, volume: number): bigint;
-  /**
-   * 0 removes it. `done` is an input of its own: the UUID is durable, or it could not be stored within a moment. Stores of one volume
-   * do not overlap.
-   */
-  store(resource: string, volume: number, uuid: bigint, done: () => void): void;
+  /** It does not wait for storage. */
+  recall(resource: string, volume: number): Vote;
+  /** `done` is an input of its own. `isStored`: the vote is durable. Stores of one volume do not overlap. */
+  store(resource: string, volume: number, vote: Vote, done: (isStored: boolean) => void): void;
 }
 
 export interface EnginePorts {

@@ -23,6 +23,17 @@ export const FEATURE = {
   RECONCILE_RECONNECT: 0x200,
 } as const;
 
+/**
+ * The version of all that udrbd adds to DRBD's protocol. It travels in the last reserved field of P_CONNECTION_FEATURES, which a kernel
+ * module sends as zero and never reads. A peer with another version is treated as a kernel module.
+ */
+const EXTENSIONS_VERSION = 1n;
+/** "udrb" in the upper half, so that a future use of the field by DRBD is not mistaken for a version. */
+const EXTENSIONS_MARK = 0x7564_7262n;
+export const OWN_EXTENSIONS = (EXTENSIONS_MARK << 32n) | EXTENSIONS_VERSION;
+
+export const agreeOnExtensions = (mine: bigint, peers: bigint): boolean => mine !== 0n && mine === peers;
+
 /** What the codecs must know about a connection. `protocol` 0 means: not agreed yet. */
 export interface WireContext {
   readonly protocol: number;

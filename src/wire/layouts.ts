@@ -80,6 +80,16 @@ export const CONNECTION_FEATURES = layout(
   f(8, 'u32', 'protocolMax'),
   f(12, 'i32', 'senderNodeId'),
   f(16, 'i32', 'receiverNodeId'),
+  f(64, 'u64', 'extensions'),
+);
+/** udrbd's own. Each voter set follows as two words: its version, then its disks in the upper half and its diskless nodes in the lower. */
+export const VOTERS = layout(
+  24,
+  f(0, 'u64', 'origin'),
+  f(8, 'u32', 'wishedDisks'),
+  f(12, 'u32', 'wishedDiskless'),
+  f(16, 'u32', 'flags'),
+  f(20, 'u32', 'leaseTerm'),
 );
 export const PROTOCOL = layout(
   24,

@@ -234,7 +234,7 @@ export const PACKETS = {
     layout: L.ENABLE_REPLICATION,
     feature: RESYNC_WITHOUT_REPLICATION,
   },
-  // Ours alone, for a peer with UUID_FLAG.KNOWS_BAD_BLOCKS.
+  // Ours alone, for a peer that has announced the same extensions (features.ts).
   P_COPY_REQUEST: { number: 0x7500, ...onData, since: 122, layout: L.COPY_REQUEST },
   P_BAD_BLOCK: { number: 0x7501, ...onData, since: 122, layout: L.BLOCK_REQUEST },
   P_RS_BAD_BLOCK: { number: 0x7502, ...onData, since: 122, layout: L.BLOCK_REQUEST },
@@ -244,6 +244,13 @@ export const PACKETS = {
     since: 122,
     layout: L.NOTHING,
     tail: { name: 'note', kind: 'bytes', max: LIMIT.MAX_BIO_SIZE },
+  },
+  P_VOTERS: {
+    number: 0x7504,
+    ...onData,
+    since: 118,
+    layout: L.VOTERS,
+    tail: { name: 'sets', kind: 'u64s', min: 16, max: 4096 },
   },
   P_INITIAL_META: { number: 0xfff1, ...connControl, layout: L.NOTHING },
   P_INITIAL_DATA: { number: 0xfff2, ...connData, layout: L.NOTHING },

@@ -104,6 +104,9 @@ export const DDS = {
  */
 export const COPY = { DATA: 0, TARGET_DATA: 1, NEXT_DATA: 2 } as const;
 
+/** `flags` of P_VOTERS. */
+export const VOTERS_FLAG = { HAS_WISH: 1, MATCHES_DISK: 2, QUORUM_OFF: 4 } as const;
+
 /** Both halves of the block id ID_SYNCER; before protocol 122 the id of every resync request. */
 export const ID_SYNCER_HALF = 0xffffffff;
 

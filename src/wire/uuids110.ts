@@ -16,30 +16,22 @@ export const UUID_FLAG = {
   PRIMARY_LOST_QUORUM: 0x400n,
   SYNC_TARGET: 0x800n,
   HAS_UNALLOC: 0x1000n,
-  /** Only udrbd uses this flag and those below; a kernel module ignores them. The disk may lack the last writes of its current UUID. */
+  /** This flag and those below are exchanged only between udrbd nodes. The disk may lack the last writes of its current UUID. */
   MAY_LACK_WRITES: 0x1_0000_0000n,
   /** After a handshake without a resync, the sender keeps its out-of-sync bits and resyncs them. A kernel module clears them. */
   KEEPS_BITS: 0x2_0000_0000n,
-  /** A verify may ask for digests of many blocks at a time. */
-  VERIFIES_PIECES: 0x4_0000_0000n,
   /** No write has completed under the current UUID, and the sender takes it back if the peer does not know it. */
   UNUSED_CURRENT: 0x8_0000_0000n,
-  /** The sender had quorum until a new disk began to count, and no other node can have gained it since. */
-  HAD_QUORUM: 0x10_0000_0000n,
-  /** A resync may step over holes. */
-  KNOWS_HOLES: 0x100_0000_0000n,
-  /** The sender takes the packets from 0x7500 on, and `DDS.IN_TURNS`. */
-  KNOWS_BAD_BLOCKS: 0x8000_0000_0000n,
+  /** Never on the wire. It marks the UUIDs of a connection on which both nodes have announced udrbd's extensions. */
+  FROM_UDRBD: 0x4_0000_0000n,
 } as const;
 /** What a kernel module does not know of. */
 export const OWN_UUID_FLAGS =
-  UUID_FLAG.MAY_LACK_WRITES |
-  UUID_FLAG.KEEPS_BITS |
-  UUID_FLAG.VERIFIES_PIECES |
-  UUID_FLAG.UNUSED_CURRENT |
-  UUID_FLAG.HAD_QUORUM |
-  UUID_FLAG.KNOWS_HOLES |
-  UUID_FLAG.KNOWS_BAD_BLOCKS;
+  UUID_FLAG.MAY_LACK_WRITES | UUID_FLAG.KEEPS_BITS | UUID_FLAG.UNUSED_CURRENT | UUID_FLAG.FROM_UDRBD;
+
+/** The flags as both ends of a connection read them. */
+export const agreedFlags = (flags: bigint, hasExtensions: boolean): bigint =>
+  hasExtensions ? flags | UUID_FLAG.FROM_UDRBD : flags & ~OWN_UUID_FLAGS;
 
 /** A bitmap UUID that says: not in sync with that peer, although its bitmap UUID is 0. */
 export const UUID_NOT_IN_SYNC = 0xffff_ffff_ffff_ffffn;

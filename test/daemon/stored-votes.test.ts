@@ -3,7 +3,20 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { type ControlRequest } from '../../src/control/contract/requests';
-import { removeVotes, type Vote, voteFilesOf, votesFolderOf } from '../../src/control/votes/vote-files';
+import {
+  NO_MEMBERSHIP,
+  proposed,
+  sameVoters,
+  BY_CONFIGURATION,
+  newestSet,
+} from '../../src/control/contract/membership';
+import {
+  forgetVoter,
+  removeVotes,
+  type Vote,
+  voteFilesOf,
+  votesFolderOf,
+} from '../../src/control/votes/vote-files';
 import { HostVotes } from '../../src/daemon/votes/host-votes';
 import { type VoteFolder, voteFolder } from '../../src/daemon/votes/vote-folder';
 import { VoteStore } from '../../src/daemon/votes/vote-store';
@@ -21,12 +34,19 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(top, { recursive: true, force: true }));
 
-const vote = (resource: string, uuid: bigint, volume = 0): Vote => ({ resource, volume, minor: 7, uuid });
-const put = (store: VoteStore, one: Vote): Promise<void> => store.put(one.resource, one.volume, one);
+const membership = NO_MEMBERSHIP;
+const vote = (resource: string, uuid: bigint, volume = 0): Vote => ({
+  resource,
+  volume,
+  minor: 7,
+  uuid,
+  membership,
+});
+const put = (store: VoteStore, one: Vote): Promise<boolean> =>
+  store.change(one.resource, one.volume, () => one);
 
-/** As a daemon finds the folder at its start. Only a folder that is to hang gets short ticks. */
-async function started(faults: Partial<VoteFolder> = {}, tick = 10_000): Promise<VoteStore> {
-  const patience = { load: tick * 10, tick, retry: 5 };
+/** As a daemon finds the folder at its start. Only a folder that is to hang gets little patience. */
+async function started(faults: Partial<VoteFolder> = {}, patience = 100_000): Promise<VoteStore> {
   const store = new VoteStore({ ...voteFolder(folder), ...faults }, (text) => warnings.push(text), patience);
   await store.load();
   return store;
@@ -63,7 +83,7 @@ test('every name of a resource has files of its own, inside the folder', async (
     expect(await uuidAfterRestart(name)).toBe(2n ** 63n + BigInt(index));
     expect(voteFilesOf(folder, name)).toHaveLength(1);
   }
-  await Promise.all(names.map((name) => store.put(name, 0, undefined)));
+  await Promise.all(names.map((name) => store.change(name, 0, () => undefined)));
   expect(fs.readdirSync(top, { recursive: true })).toEqual(['lib', 'lib/votes']);
   expect(warnings).toEqual([]);
 });
@@ -77,7 +97,7 @@ test.each(['', '{"resource":"r0","volume":0,"minor":7,"uuid":"12', 'null', '\0'.
     expect([store.get('r0', 0), store.get('r1', 0)?.uuid]).toEqual([undefined, 8n]);
     expect(store.problemOf('r0', 0)).toBe(`${folder}/r0.0.vote is damaged`);
     expect(store.problemOf('r1', 0)).toBeUndefined();
-    expect(['r0', 'r1', 'r2'].map((name) => store.isDamaged(name, 0))).toEqual([true, false, false]);
+    expect(['r0', 'r1', 'r2'].map((name) => store.isUnreadable(name, 0))).toEqual([true, false, false]);
     await put(store, vote('r0', 4n));
     expect(store.problemOf('r0', 0)).toBeUndefined();
     expect(await uuidAfterRestart('r0')).toBe(4n);
@@ -91,7 +111,7 @@ test('a full folder stores a vote over the one before, also over a longer one', 
   expect(warnings).toEqual([]);
 });
 
-test('a folder that refuses that too loses the old vote, is logged once, and gets the new one when there is space', async () => {
+test('a vote that the folder refuses is not stored, and the one before stays', async () => {
   await put(await started(), vote('r0', 2n));
   let isFull = true;
   const store = await started({
@@ -99,34 +119,30 @@ test('a folder that refuses that too loses the old vote, is logged once, and get
     replace: (name, text) =>
       isFull ? Promise.reject({ code: 'ENOSPC' }) : voteFolder(folder).replace(name, text),
   });
-  await put(store, vote('r0', 4n));
-  await put(store, vote('r0', 6n));
-  expect(store.get('r0', 0)?.uuid).toBe(6n);
-  expect(await uuidAfterRestart('r0')).toBeUndefined();
+  expect([await put(store, vote('r0', 4n)), await put(store, vote('r0', 6n))]).toEqual([false, false]);
+  expect([store.get('r0', 0)?.uuid, await uuidAfterRestart('r0')]).toEqual([2n, 2n]);
   expect(warnings).toEqual([`${folder} cannot be written: No space left on device`]);
   expect(store.problemOf('r0', 0)).toBe(warnings[0]);
   isFull = false;
-  await until('the vote is stored', () => store.problemOf('r0', 0) === undefined);
-  expect(await uuidAfterRestart('r0')).toBe(6n);
+  expect(await put(store, vote('r0', 6n))).toBe(true);
+  expect([store.problemOf('r0', 0), await uuidAfterRestart('r0')]).toEqual([undefined, 6n]);
 });
 
-test('a hanging folder is waited for once, takes four threads, and gets the newest votes in the end', async () => {
+test('no vote counts as stored while the folder is slow, which takes four threads at most', async () => {
   const { opened, open } = gate();
-  let calls = 0;
+  let [calls, ended] = [0, 0];
   const replace: VoteFolder['replace'] = async (name, text) => {
     calls++;
     await opened;
     return voteFolder(folder).replace(name, text);
   };
   const store = await started({ replace, list: async () => [] }, 1);
-  await put(store, vote('r0', 2n));
-  expect(store.problemOf('r0', 0)).toBe(`${folder} does not answer`);
-  const later = Array.from({ length: 50 }, (_, volume) => put(store, vote('r0', 4n, volume)));
-  const nextTurn = new Promise((resolve) => setImmediate(resolve, 'waits'));
-  expect(await Promise.race([Promise.all(later).then(() => 'done'), nextTurn])).toBe('done');
-  expect([calls, warnings.length]).toEqual([4, 1]);
+  const votes = [vote('r0', 2n), ...Array.from({ length: 50 }, (_, volume) => vote('r0', 4n, volume))];
+  const stores = votes.map((one) => put(store, one).finally(() => ended++));
+  await until('the folder is reported', () => store.problemOf('r0', 0) === `${folder} does not answer`);
+  expect([calls, ended, store.get('r0', 0)]).toEqual([4, 0, undefined]);
   open();
-  await until('the folder works', () => store.hangs === undefined);
+  expect(await Promise.all(stores)).not.toContain(false);
   expect((await started()).all.map(({ uuid }) => uuid)).toEqual(Array(50).fill(4n));
 });
 
@@ -139,17 +155,53 @@ test('a folder that hangs at the start does not stop it, and what is read late r
     await opened;
     return text;
   };
-  const store = await started({ read }, 1);
-  expect(store.problemOf('r0', 0)).toBe(`${folder} does not answer`);
+  const store = await started({ read }, 20);
+  await until('the folder is reported', () => store.problemOf('r0', 0) === `${folder} does not answer`);
+  expect(store.isUnreadable('r1', 0)).toBe(true);
   await put(store, vote('r0', 4n));
   open();
-  await until('the folder works', () => store.hangs === undefined);
+  await until('the folder is read', () => !store.isUnreadable('r2', 0));
   expect([store.get('r0', 0)?.uuid, store.get('r1', 0)?.uuid]).toEqual([4n, 2n]);
+});
+
+describe('the membership', () => {
+  const first = proposed(
+    { ...NO_MEMBERSHIP, origin: 2n ** 63n + 1n },
+    { disks: 0b11n, diskless: 1n << 31n },
+    1,
+  );
+  const withMembers = { ...vote('r0', 2n), membership: first };
+
+  test('is stored with the vote', async () => {
+    await put(await started(), withMembers);
+    expect((await started()).get('r0', 0)?.membership).toEqual(first);
+  });
+
+  test('is missing in a file of 0.2.0, which opens all the same', async () => {
+    fs.mkdirSync(folder, { recursive: true });
+    const text = '{"resource":"r0","volume":0,"minor":7,"uuid":"00000000000000A4","releasedAt":5}\n';
+    fs.writeFileSync(path.join(folder, 'r0.0.vote'), text);
+    expect((await started()).get('r0', 0)).toEqual({ ...vote('r0', 0xa4n), releasedAt: 5 });
+  });
+
+  test.each([
+    [1, true],
+    [2, false],
+  ])('after an offline forget-peer of node %i, drbd.conf counts again: %s', async (node, isReset) => {
+    await put(await started(), withMembers);
+    forgetVoter(folder, () => true, node, 0);
+    const stored = (await started()).get('r0', 0)?.membership ?? first;
+    expect(sameVoters(newestSet(stored), BY_CONFIGURATION)).toBe(isReset);
+  });
 });
 
 describe('beside the engine', () => {
   const up = new Map<string, object>();
-  const ownDisk = (uuid: string) => ({ disk: {}, info: {}, statistics: { currentUuid: uuid } });
+  const ownDisk = (uuid: string, backingDevice = '/no/such/disk') => ({
+    disk: { backingDevice },
+    info: {},
+    statistics: { currentUuid: uuid },
+  });
   async function hostVotes(): Promise<HostVotes> {
     const host = {
       resources: {
@@ -167,8 +219,8 @@ describe('beside the engine', () => {
     await votes.load();
     return votes;
   }
-  const store = (votes: HostVotes, name: string, uuid: bigint): Promise<void> =>
-    new Promise((done) => votes.store(name, 0, uuid, done));
+  const store = (votes: HostVotes, name: string, uuid: bigint): Promise<boolean> =>
+    new Promise((done) => votes.store(name, 0, { uuid, membership }, done));
   const request = (votes: HostVotes, wanted: object, inEngine = (): void => undefined): Promise<unknown> =>
     new Promise((respond) =>
       votes.attend(wanted as ControlRequest, respond, (answer) => {
@@ -189,7 +241,6 @@ describe('beside the engine', () => {
         newName: 'new',
         continues: false,
       });
-      expect(votes.recall('new', 0)).toBe(2n);
     });
     expect(fs.readdirSync(folder)).toEqual(['new.0.vote']);
     expect(await uuidAfterRestart('new')).toBe(2n);
@@ -200,15 +251,16 @@ describe('beside the engine', () => {
     await Promise.all([store(votes, 'r0', 2n), store(votes, 'r1', 4n)]);
     removeVotes(folder, ({ uuid }) => uuid === 2n);
     for (const resource of ['r0', 'r1']) await request(votes, { command: 'new-resource', resource });
-    expect([votes.recall('r0', 0), votes.recall('r1', 0)]).toEqual([0n, 4n]);
+    expect([votes.recall('r0', 0).uuid, votes.recall('r1', 0).uuid]).toEqual([0n, 4n]);
   });
 
-  test('a day after `down` a vote goes, unless its own disk may be older or the resource is back', async () => {
+  test('a day after `down` a vote goes, unless its own disk may be older or still exists, or the resource is back', async () => {
     const devices = {
       tiebreaker: { info: { intentionalDiskless: true } },
       current: ownDisk('0000000000000005'),
       back: ownDisk('0000000000000004'),
       detached: { info: {} },
+      existing: ownDisk('0000000000000004', top),
       older: ownDisk('0000000000000002'),
     };
     const votes = await hostVotes();
@@ -221,12 +273,13 @@ describe('beside the engine', () => {
     up.set('back', devices.back);
     const restarted = await hostVotes();
     await restarted.sweep(Date.now() + DAY / 2);
-    expect(fs.readdirSync(folder)).toHaveLength(6);
+    expect(fs.readdirSync(folder)).toHaveLength(7);
     await restarted.sweep(Date.now() + DAY);
     expect(fs.readdirSync(folder).map((name) => name.split('.')[0])).toEqual([
       'back',
       'crashed',
       'detached',
+      'existing',
       'older',
     ]);
   });

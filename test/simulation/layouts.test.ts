@@ -1,8 +1,13 @@
 /** The explorer plays what users get. */
+import fs from 'node:fs';
+import path from 'node:path';
 import { OPTION_GROUPS, optionOf } from '../../src/simulation/cluster/option-groups';
 import { layouts, promisedLayouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../src/simulation/history/parse-history';
 import { resourceFile } from '../../src/udrbd/init/resource-file';
+import { PINGS } from '../../src/simulation/search/worlds';
+import { TIMEOUTS } from '../../src/udrbd/cluster';
+import { pingOptions } from '../../src/udrbd/timeouts';
 
 /** DRBD's defaults where those of a history are others. */
 const DEFAULTS = ['connect-int 10', 'auto-promote yes'];
@@ -29,6 +34,17 @@ test.each(ofInit)('%s has the options that init writes, and no others', (name, l
   expect(played.sort()).toEqual(
     written.filter((line) => !/^(disk|meta-disk|node-id) /.test(line) && isOption(line)).sort(),
   );
+});
+
+test('the worlds of the search have the timeouts of init and of the chart', () => {
+  const chart = fs.readFileSync(path.join(__dirname, '../../packaging/helm/udrbd/values.yaml'), 'utf8');
+  const ofChart = [...chart.matchAll(/Net\/ping-(?:int|timeout): (\d+)/g)].map(([, value]) => Number(value));
+  const ofTimeouts = TIMEOUTS.flatMap((timeouts) =>
+    ([undefined, 'pacemaker', 'reactor'] as const).map((manager) =>
+      Object.values(pingOptions(timeouts, manager)),
+    ),
+  );
+  expect(new Set([ofChart, ...ofTimeouts].map(String))).toEqual(new Set(PINGS.map(String)));
 });
 
 test("the release check explores each layout of the README's promise", () => {

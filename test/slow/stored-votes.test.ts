@@ -208,18 +208,21 @@ test(
 );
 
 test(
-  'a bad folder stops no I/O, and a blank disk waits for the command that `why` prints',
+  'a node with a bad folder stays away until it can store its vote, and a blank disk waits for the command that `why` prints',
   async () => {
     await up('--hosts', '3');
     fs.rmSync(votesOf('alpha'), { recursive: true, force: true });
     fs.writeFileSync(votesOf('alpha'), 'no folder');
     await on('alpha', 'drbdadm primary r0');
     await user.must('kill', 'gamma');
-    await on('alpha', `${io('write', 1)}; drbdadm secondary r0`);
-    expect(await why('alpha')).toMatch(/its vote for quorum is not stored.*votes cannot be written/);
-    expect(user.log('alpha').match(/without stored votes/g)).toHaveLength(1);
+    const written = on('alpha', `${io('write', 1)}; drbdadm secondary r0`);
+    await untilWhy('alpha', /its vote for quorum is not stored.*votes cannot be written/);
+    await user.until('beta.alpha.connection=Connecting');
+    expect(user.log('alpha').match(/The vote cannot be stored/g)).toHaveLength(1);
     fs.rmSync(votesOf('alpha'));
-    await until('the vote is stored', () => fs.existsSync(`${votesOf('alpha')}/r0.0.vote`));
+    await written;
+    expect(fs.existsSync(`${votesOf('alpha')}/r0.0.vote`)).toBe(true);
+    await user.until('alpha.disk=UpToDate', 'beta.disk=UpToDate');
 
     await onEach(DISKS, 'drbdadm down r0');
     await on('beta', 'drbdadm wipe-md --force r0; drbdadm create-md --force r0');

@@ -77,7 +77,7 @@ function arbitraryPacket(name: PacketName, context: WireContext): fc.Arbitrary<P
   if (tail?.kind === 'cstring')
     values[tail.name] = (tail.since ?? 0) <= context.protocol ? LATIN : fc.constant('');
   if (tail?.kind === 'u64s') {
-    values['bitmapUuidsMask'] = fc.bigInt({ min: 0n, max: 0xffffffffn });
+    if (tail.name === 'otherUuids') values['bitmapUuidsMask'] = fc.bigInt({ min: 0n, max: 0xffffffffn });
     values[tail.name] = fc.array(valueOf('u64'), { minLength: 32, maxLength: 64 });
   }
   const volume = context.protocol >= 100 ? valueOf('u16') : fc.constant(0);
@@ -106,6 +106,7 @@ test('the table is consistent: no overlaps, no gaps outside structures, every nu
     0x7501,
     0x7502,
     0x7503,
+    0x7504,
     0xfff1,
     0xfff2,
     0xfffe,

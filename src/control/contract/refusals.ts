@@ -100,6 +100,8 @@ export interface VolumeFacts {
   readonly bitmapUuids: readonly Hex64[];
   /** Node ids that the meta-data count as voters, and that no connection is configured for. */
   readonly unconfiguredNodes: readonly number[];
+  /** Node ids that vote otherwise than this node is configured, because the members have not agreed to that change. */
+  readonly pendingVoters?: readonly number[];
   /** Out-of-sync bits towards a connected peer, for which a resync is about to start by itself. */
   readonly isResyncDue?: boolean;
   /** Node ids of the peers whose disks a verify has found different. */

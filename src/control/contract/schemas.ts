@@ -369,6 +369,7 @@ export const serverMessageSchema: Schema = {
           'refusal?': refusalSchema(deviceRefusals),
           bitmapUuids: list(hex64),
           unconfiguredNodes: list(count),
+          'pendingVoters?': list(count),
           'isResyncDue?': flag,
           'differingNodes?': list(count),
           'badBlocks?': list(object({ offset: count, length: count })),

@@ -46,21 +46,55 @@ export function loneSurvivor(
   };
 }
 
-export function voteFindings({ facts, host, resource }: Case): readonly Finding[] {
+export const voteFindings = (subject: Case): readonly Finding[] => [
+  ...unstoredVote(subject),
+  ...pendingVoters(subject),
+];
+
+function pendingVoters({ facts, host, resource }: Case): readonly Finding[] {
+  const nodes = [...new Set(facts?.volumes.flatMap((volume) => volume.pendingVoters ?? []))];
+  if (nodes.length === 0) return [];
+  const nameOf = (node: number): string => {
+    const connection = resource.connections.find(({ peerNodeId }) => peerNodeId === node);
+    return node === resource.nodeId ? host : connection ? peerName(connection) : `node-id ${node}`;
+  };
+  const names = listed(nodes.map(nameOf));
+  return [
+    {
+      id: 'voters-not-agreed',
+      weight: Weight.Note,
+      title: `the change of ${names} does not count for quorum yet`,
+      meaning:
+        `The stored list of voters differs from the configuration of ${host}, for ${names}. ` +
+        'A host gets a vote when all connected disks have it in their configuration and are connected to it. ' +
+        'It loses the vote when all of them have removed it.',
+      data: 'Nothing is at risk: all hosts count quorum by the stored list until then.',
+      steps: [
+        {
+          where: 'every host',
+          first: 'give all hosts the same configuration',
+          command: drbdadm('adjust', resource.name),
+          effect: 'connects new hosts. A removed host with a disk also needs forget-peer on each other disk',
+        },
+      ],
+    },
+  ];
+}
+
+function unstoredVote({ facts, host, resource }: Case): readonly Finding[] {
   if (facts?.voteProblem === undefined || (resource.options.quorum ?? 'off') === 'off') return [];
   return [
     {
       id: 'votes-not-stored',
       weight: Weight.Degraded,
       title: 'its vote for quorum is not stored',
-      meaning: `${facts.voteProblem}. ${host} stores the newest current UUID there, so that it never helps an older disk to gain quorum.`,
-      data: `I/O goes on. But ${host} may not know that UUID after a restart: further failures can then take an operator, or lose writes.`,
+      meaning: `${facts.voteProblem}. ${host} stores the newest current UUID and the list of voters there, so that it never helps an older disk to gain quorum.`,
+      data: `Nothing is lost. While ${host} cannot store a new vote, it stays disconnected and has no quorum. The other hosts go on if they are a majority.`,
       steps: [
         {
           first: `if the file is damaged, connect the missing hosts: the next vote replaces it. Otherwise make that directory writable on ${host}, with some free space`,
           command: drbdadm('why', resource.name),
-          effect:
-            'shows whether the vote is stored, which the daemon tries every few seconds; changes nothing',
+          effect: 'shows whether the vote is stored, which the daemon tries every second; changes nothing',
         },
       ],
     },

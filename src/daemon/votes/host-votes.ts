@@ -1,11 +1,13 @@
 /** The engine's port for stored votes, and what becomes of them when a resource is renamed, taken down or made anew. */
+import fs from 'node:fs/promises';
 import { type ControlEvent } from '../../control/contract/events';
+import { NO_MEMBERSHIP } from '../../control/contract/membership';
 import { type ResourceFacts } from '../../control/contract/refusals';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { type DeviceSnapshot } from '../../control/contract/snapshot';
 import { isVoteFor, type Vote } from '../../control/votes/vote-files';
 import { type Host } from '../../engine/host';
-import { type Log, type StoredVotes } from '../../engine/ports';
+import { type Log, type StoredVotes, type Vote as EngineVote } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
 import { voteFolder } from './vote-folder';
 import { VoteStore } from './vote-store';
@@ -34,6 +36,12 @@ const hasNoOlderDisk = (vote: Vote, { disk, info, statistics }: DeviceSnapshot):
       (vote.uuid & 1n) === 0n &&
       isVoteFor(vote, BigInt(`0x${statistics.currentUuid}`));
 
+const exists = (file: string): Promise<boolean> =>
+  fs.access(file).then(
+    () => true,
+    () => false,
+  );
+
 export class HostVotes implements StoredVotes {
   private readonly votes: VoteStore;
   private renaming: Promise<unknown> | undefined;
@@ -45,7 +53,7 @@ export class HostVotes implements StoredVotes {
     log: Log,
   ) {
     this.votes = new VoteStore(voteFolder(folder), (problem) =>
-      log.write('warning', `drbdd goes on without stored votes: ${problem}`),
+      log.write('warning', `The votes for quorum: ${problem}`),
     );
   }
 
@@ -56,14 +64,16 @@ export class HostVotes implements StoredVotes {
     setInterval(() => void this.sweep(Date.now()), SWEEP_EVERY).unref();
     return this.votes.load();
   }
-  recall(resource: string, volume: number): bigint {
-    if (this.votes.isDamaged(resource, volume)) return UNKNOWN_UUID;
-    return this.votes.get(resource, volume)?.uuid ?? 0n;
+  recall(resource: string, volume: number): EngineVote {
+    const { uuid = 0n, membership = NO_MEMBERSHIP } = this.votes.get(resource, volume) ?? {};
+    return { uuid: this.votes.isUnreadable(resource, volume) ? UNKNOWN_UUID : uuid, membership };
   }
-  store(resource: string, volume: number, uuid: bigint, done: () => void): void {
+  store(resource: string, volume: number, vote: EngineVote, done: (isStored: boolean) => void): void {
     const minor = this.host().resources.get(resource)?.volume(volume)?.minor ?? -1;
-    const vote = uuid === 0n ? undefined : { resource, volume, minor, uuid };
-    void this.votes.put(resource, volume, vote).then(() => this.queue.input(done));
+    const isEmpty = vote.uuid === 0n && vote.membership.origin === 0n;
+    void this.votes
+      .change(resource, volume, () => (isEmpty ? undefined : { resource, volume, minor, ...vote }))
+      .then((isStored) => this.queue.input(() => done(isStored)));
   }
 
   withProblems(resources: readonly ResourceFacts[]): ResourceFacts[] {
@@ -78,7 +88,7 @@ export class HostVotes implements StoredVotes {
   /** `ask` hands the request to the engine. The answer waits for the files, so the next command finds them as they stay. */
   attend(request: ControlRequest, respond: Respond, ask: (answer: Respond) => void): void {
     const after = (work: Promise<unknown> | undefined, go: () => void): void =>
-      work === undefined ? go() : void work.then(go);
+      work === undefined ? go() : void this.votes.briefly(work).then(go);
     const isNew = request.command === 'new-resource' && !this.host().resources.has(request.resource);
     const released = this.release(request);
     after(isNew ? this.votes.reread(request.resource) : undefined, () =>
@@ -95,23 +105,23 @@ export class HostVotes implements StoredVotes {
       .snapshots(request.command === 'down' ? request.resource : { minor: request.minor })
       .flatMap(({ name, devices }) =>
         devices.flatMap((device) => {
-          const vote = this.votes.get(name, device.volume);
-          if (vote === undefined || (minor ?? device.minor) !== device.minor || !hasNoOlderDisk(vote, device))
+          if (this.votes.get(name, device.volume) === undefined || (minor ?? device.minor) !== device.minor)
             return [];
-          return [this.votes.put(name, device.volume, { ...vote, releasedAt: Date.now() })];
+          const release = { releasedAt: Date.now(), disk: device.disk?.backingDevice };
+          return this.votes.change(name, device.volume, (vote) =>
+            vote && hasNoOlderDisk(vote, device) ? { ...vote, ...release } : vote,
+          );
         }),
       );
     return stores.length === 0 ? undefined : Promise.all(stores);
   }
-  /** Removes the released votes of volumes that have not come back. */
+  /** Removes the released votes of volumes that have not come back. A disk that still exists needs its membership when it does. */
   async sweep(now: number): Promise<void> {
     const isGone = ({ resource, volume, releasedAt = Infinity }: Vote): boolean =>
       now - releasedAt >= KEPT_FOR && this.host().resources.get(resource)?.volume(volume) === undefined;
-    await Promise.all(
-      this.votes.all
-        .filter(isGone)
-        .map(({ resource, volume }) => this.votes.put(resource, volume, undefined)),
-    );
+    for (const { resource, volume, disk } of this.votes.all.filter(isGone))
+      if (disk === undefined || !(await exists(disk)))
+        await this.votes.change(resource, volume, (vote) => (vote && isGone(vote) ? undefined : vote));
   }
 
   readonly onEvent = (event: ControlEvent): void => {
@@ -120,13 +130,16 @@ export class HostVotes implements StoredVotes {
   };
   /** What a former resource has left under the new name goes. The old files go last, so a crash loses no vote. */
   private async rename(from: string, to: string): Promise<void> {
-    const moved = this.votes.all.filter(({ resource }) => resource === from);
-    const former = this.votes.all.filter(({ resource }) => resource === to);
-    await Promise.all([
-      ...former.map(({ volume }) => this.votes.put(to, volume, undefined)),
-      ...moved.map((vote) => this.votes.put(to, vote.volume, { ...vote, resource: to })),
-    ]);
-    const unchanged = moved.filter((vote) => this.votes.get(from, vote.volume) === vote);
-    await Promise.all(unchanged.map(({ volume }) => this.votes.put(from, volume, undefined)));
+    const volumes = new Set(
+      this.votes.all
+        .filter(({ resource }) => resource === from || resource === to)
+        .map(({ volume }) => volume),
+    );
+    const move = async (volume: number): Promise<void> => {
+      const vote = this.votes.get(from, volume);
+      if (await this.votes.change(to, volume, () => vote && { ...vote, resource: to }))
+        await this.votes.change(from, volume, (stored) => (stored === vote ? undefined : stored));
+    };
+    await Promise.all([...volumes].map(move));
   }
 }

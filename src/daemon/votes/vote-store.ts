@@ -1,49 +1,37 @@
-/**
- * A host's votes in memory, written through to their folder. A folder that fails or hangs holds nobody up for long: the vote
- * then lasts as long as the daemon, and is written as soon as the folder works again.
- */
+/** A host's votes in memory, written through to their folder. A vote counts as stored only when its file is durable, however long that takes. */
 import { errorText } from '../../control/program/system-error';
 import { parseVote, type Vote, VOTE_SUFFIX, voteFileName, voteText } from '../../control/votes/vote-files';
 import { inTime } from '../block-device/in-time';
 import { type VoteFolder } from './vote-folder';
 
-/** In milliseconds. */
-interface Patience {
-  /** For the folder to be read. */
-  readonly load: number;
-  readonly tick: number;
-  /** Before a failed write is repeated. */
-  readonly retry: number;
-}
-const PATIENCE: Patience = { load: 3_000, tick: 100, retry: 5_000 };
-/** For any write to end, and for one store: a folder that works through the votes of many volumes does not hang. */
-const [PROGRESS_TICKS, TOTAL_TICKS] = [10, 50];
+/** Milliseconds without an answer after which the folder is reported, and commands that only tidy it up go on. */
+const PATIENCE = 3_000;
 /** Of Node's pool, which the disks need. */
 const THREADS = 4;
 
 interface Entry {
-  /** Undefined: the file is to be removed, or is damaged. */
-  vote: Vote | undefined;
-  isWritten: boolean;
-  problem?: string | undefined;
+  /** What the file holds. Undefined: there is none, or it is damaged. */
+  readonly vote: Vote | undefined;
+  readonly isDamaged?: true;
+  readonly problem?: string;
 }
-interface Waiter {
-  readonly since: number;
-  readonly done: () => void;
+/** From what the file holds by then to what it is to hold. Undefined removes it. */
+type Edit = (stored: Vote | undefined) => Vote | undefined;
+interface Write {
+  readonly name: string;
+  readonly edit: Edit;
+  readonly done: (isStored: boolean) => void;
 }
 
 export class VoteStore {
   /** By file name. */
   private readonly entries = new Map<string, Entry>();
-  private readonly due = new Map<string, Waiter[]>();
+  private readonly queue: Write[] = [];
   private readonly writing = new Set<string>();
-  private readonly waiters = new Set<Waiter>();
-  private ticks = 0;
-  private progressAt = 0;
-  private watchdog: NodeJS.Timeout | undefined;
-  private retry: NodeJS.Timeout | undefined;
   private readings = 0;
-  private isStuck = false;
+  /** When the folder last answered, or was first asked since. */
+  private answeredAt = 0;
+  private isLoaded = false;
   private folderProblem: string | undefined;
   private readonly logged = new Set<string>();
 
@@ -58,24 +46,24 @@ export class VoteStore {
   }
   /** A thread waits for the folder, and may never return. */
   get hangs(): string | undefined {
-    return this.isStuck ? this.silence : undefined;
+    const isSilent = this.isBusy && performance.now() - this.answeredAt >= this.patience;
+    return isSilent ? `${this.folder.path} does not answer` : undefined;
+  }
+  private get isBusy(): boolean {
+    return this.writing.size > 0 || this.readings > 0;
   }
   get(resource: string, volume: number): Vote | undefined {
     return this.entries.get(voteFileName(resource, volume))?.vote;
   }
-  /** There is a file, but its vote cannot be read. */
-  isDamaged(resource: string, volume: number): boolean {
+  /** There is or may be a file, but its vote has not been read. */
+  isUnreadable(resource: string, volume: number): boolean {
     const entry = this.entries.get(voteFileName(resource, volume));
-    return entry?.isWritten === true && entry.vote === undefined && entry.problem !== undefined;
+    return entry === undefined ? !this.isLoaded : entry.isDamaged === true;
   }
-  /** Why this volume's vote would not outlast the daemon, or was lost. */
+  /** Why this volume's vote cannot be stored, or was lost. */
   problemOf(resource: string, volume: number): string | undefined {
     const entry = this.entries.get(voteFileName(resource, volume));
-    if (entry === undefined) return this.hangs ?? this.folderProblem;
-    return entry.problem ?? (entry.isWritten ? undefined : this.hangs);
-  }
-  private get silence(): string {
-    return `${this.folder.path} does not answer`;
+    return entry?.problem ?? this.hangs ?? (entry === undefined ? this.folderProblem : undefined);
   }
 
   load(): Promise<void> {
@@ -85,31 +73,37 @@ export class VoteStore {
         return [];
       });
       for (const name of names.filter((one) => one.endsWith(VOTE_SUFFIX))) await this.readFile(name);
+      this.isLoaded = this.folderProblem === undefined;
     });
   }
-  /** Commands remove files behind the daemon's back. Undefined if there is nothing to wait for. */
+  /** Commands remove and change files behind the daemon's back. Undefined if there is nothing to wait for. */
   reread(resource: string): Promise<void> | undefined {
+    if (this.hangs !== undefined) return undefined;
+    if (!this.isLoaded) return this.load();
     const volumes = this.all.filter((vote) => vote.resource === resource).map(({ volume }) => volume);
-    if (volumes.length === 0 || this.isStuck) return undefined;
+    if (volumes.length === 0) return undefined;
     return this.reading(async () => {
       for (const volume of volumes) await this.readFile(voteFileName(resource, volume));
     });
   }
-  private async reading(work: () => Promise<void>): Promise<void> {
+  private reading(work: () => Promise<void>): Promise<void> {
+    if (!this.isBusy) this.answeredAt = performance.now();
     this.readings++;
-    const ended = work().then(() => {
-      this.readings--;
-      this.noteIdle();
-      return true;
-    });
-    if (!(await inTime(ended, false, this.patience.load))) this.giveUp();
+    this.folderProblem = undefined;
+    return this.briefly(work().finally(() => this.readings--));
+  }
+  /** Waits for the folder, unless it hangs. */
+  async briefly(work: Promise<unknown>): Promise<void> {
+    const ended = work.then(() => true);
+    if (this.hangs === undefined && !(await inTime(ended, false, this.patience)))
+      this.report(`${this.folder.path} does not answer`);
   }
   /** What has been stored meanwhile is newer than the file. */
   private async readFile(name: string): Promise<void> {
     const before = this.entries.get(name);
-    if (before?.isWritten === false) return;
     const found = await this.entryIn(name);
-    if (this.entries.get(name) !== before) return;
+    this.answeredAt = performance.now();
+    if (this.entries.get(name) !== before || this.writing.has(name)) return;
     if (found === undefined) this.entries.delete(name);
     else if (found.vote !== undefined || before === undefined) this.entries.set(name, found);
   }
@@ -119,92 +113,55 @@ export class VoteStore {
       const text = await this.folder.read(name);
       if (text === undefined) return undefined;
       const vote = parseVote(name, text);
-      if (vote !== undefined) return { vote, isWritten: true };
+      if (vote !== undefined) return { vote };
     } catch (error) {
       fault = `cannot be read: ${errorText(error)}`;
     }
-    return { vote: undefined, isWritten: true, problem: this.report(`${this.folder.path}/${name} ${fault}`) };
+    return { vote: undefined, isDamaged: true, problem: this.report(`${this.folder.path}/${name} ${fault}`) };
   }
 
-  /** Undefined removes the vote. Resolves when that is durable, has failed, or takes too long. */
-  put(resource: string, volume: number, vote: Vote | undefined): Promise<void> {
-    const name = voteFileName(resource, volume);
-    this.entries.set(name, { vote, isWritten: false, problem: this.entries.get(name)?.problem });
-    const waiters = this.due.get(name) ?? [];
-    this.due.set(name, waiters);
-    return new Promise((done) => {
-      const waiter = { since: this.ticks, done };
-      waiters.push(waiter);
-      this.waiters.add(waiter);
-      this.startWrites();
-      if (this.isStuck) this.release([waiter]);
-      else this.watchdog ??= setInterval(() => this.tick(), this.patience.tick);
-    });
+  /** Resolves when the result is durable, or with false when it could not be written. Edits of one volume keep their order. */
+  change(resource: string, volume: number, edit: Edit): Promise<boolean> {
+    const { promise, resolve } = Promise.withResolvers<boolean>();
+    this.queue.push({ name: voteFileName(resource, volume), edit, done: resolve });
+    this.startWrites();
+    return promise;
   }
   private startWrites(): void {
-    if (this.writing.size === 0) this.progressAt = this.ticks;
-    for (const [name, waiters] of this.due) {
-      if (this.writing.size >= THREADS) return;
-      if (this.writing.has(name)) continue;
-      this.due.delete(name);
-      this.writing.add(name);
-      void this.write(name).then(() => {
-        this.writing.delete(name);
-        this.progressAt = this.ticks;
-        this.release(waiters);
-        this.noteIdle();
+    if (!this.isBusy) this.answeredAt = performance.now();
+    while (this.writing.size < THREADS) {
+      const index = this.queue.findIndex(({ name }) => !this.writing.has(name));
+      const [next] = index < 0 ? [] : this.queue.splice(index, 1);
+      if (next === undefined) return;
+      this.writing.add(next.name);
+      void this.write(next).then((isStored) => {
+        this.writing.delete(next.name);
+        this.answeredAt = performance.now();
         this.startWrites();
+        next.done(isStored);
       });
     }
   }
-  private async write(name: string): Promise<void> {
-    const entry = this.entries.get(name);
-    if (entry === undefined) return;
+  private async write({ name, edit }: Write): Promise<boolean> {
+    const before = this.entries.get(name);
+    const vote = edit(before?.vote);
     try {
-      await (entry.vote ? this.save(name, voteText(entry.vote)) : this.folder.remove(name));
-      Object.assign(entry, { isWritten: true, problem: undefined });
-      this.folderProblem = undefined;
-      if (!entry.vote && this.readings === 0 && this.entries.get(name) === entry) this.entries.delete(name);
+      await (vote ? this.save(name, voteText(vote)) : this.folder.remove(name));
     } catch (error) {
-      // An old vote would admit a disk that lacks writes. A node without one admits none on its own.
-      await this.folder.remove(name).catch(() => undefined);
-      entry.problem = this.report(`${this.folder.path} cannot be written: ${errorText(error)}`);
-      this.retry ??= setTimeout(() => this.repeatWrites(), this.patience.retry).unref();
+      const problem = this.report(`${this.folder.path} cannot be written: ${errorText(error)}`);
+      this.entries.set(name, { vote: undefined, ...before, problem });
+      return false;
     }
+    this.folderProblem = undefined;
+    if (vote === undefined && this.readings === 0) this.entries.delete(name);
+    else this.entries.set(name, { vote });
+    return true;
   }
   /** A full folder has no room for a second file. */
   private save(name: string, text: string): Promise<void> {
     return this.folder
       .replace(name, text)
       .catch((error: unknown) => this.folder.overwrite(name, text).catch(() => Promise.reject(error)));
-  }
-  private repeatWrites(): void {
-    this.retry = undefined;
-    for (const [name, { isWritten }] of this.entries)
-      if (!isWritten && !this.due.has(name) && !this.writing.has(name)) this.due.set(name, []);
-    this.startWrites();
-  }
-
-  /** Ticks are counted, not the clock, so that a stall of the daemon is not held against the folder. */
-  private tick(): void {
-    if (++this.ticks - this.progressAt >= PROGRESS_TICKS) return this.giveUp();
-    const late = [...this.waiters].filter(({ since }) => this.ticks - since >= TOTAL_TICKS);
-    if (late.length > 0) this.report(`${this.folder.path} is too slow`);
-    this.release(late);
-  }
-  private giveUp(): void {
-    this.isStuck = true;
-    this.report(this.silence);
-    this.release([...this.waiters]);
-  }
-  private noteIdle(): void {
-    if (this.writing.size === 0 && this.readings === 0) this.isStuck = false;
-  }
-  private release(waiters: readonly Waiter[]): void {
-    for (const waiter of waiters) if (this.waiters.delete(waiter)) waiter.done();
-    if (this.waiters.size > 0) return;
-    clearInterval(this.watchdog);
-    this.watchdog = undefined;
   }
   private report(problem: string): string {
     if (!this.logged.has(problem)) this.warn(problem);

@@ -35,6 +35,7 @@ import {
 } from './resource-requests';
 import { afterAttach, whenStored } from './stored-result';
 import { suspendIo } from './suspend-io';
+import { reviewMembership } from '../uuid/change-membership';
 
 /** `answer` is called exactly once, possibly much later. */
 export function handleRequest(host: HostState, request: ControlRequest, answer: Answer): void {
@@ -47,6 +48,7 @@ function recounting<R extends ControlRequest & { readonly resource: string }>(ha
     handle(host, request, (reply) => {
       const resource = host.resources.get(request.resource);
       if (resource) refreshDerivedState(resource, request.command);
+      resource?.devices.forEach(reviewMembership);
       answer(reply);
     });
 }

@@ -8,6 +8,7 @@ import { type DeviceOptions, type NetOptions, peerDeviceOptions, type ResourceOp
 import { type Path } from '../ports';
 import { announceVolume } from '../send/announce';
 import { noteLeftDisk } from '../twopc/keep-votes';
+import { grantLease } from '../state/leases';
 
 export function createResource(
   host: HostState,
@@ -54,6 +55,7 @@ export function createConnection(
 ): Connection {
   const connection = new Connection(resource, peerNodeId, name, options);
   resource.connections.push(connection);
+  grantLease(connection);
   for (const device of resource.devices) createPeerDevice(device, connection);
   resource.host.notices.connectionCreated(connection);
   return connection;

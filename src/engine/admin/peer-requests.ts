@@ -15,12 +15,11 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { sendProtocol, tuneStreams } from '../connection/agree';
 import { tlsFiles } from '../connection/encrypt-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
-import { deletedDisks } from '../facts/data-trust';
 import { isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
 import { markDirty } from '../model/meta-data';
 import { type Connection, type Device, type HostState, type Resource } from '../model/objects';
-import { isInvalidNodeId, nodeBit } from '../node-mask';
+import { hasNode, isInvalidNodeId, nodeBit } from '../node-mask';
 import { givenNetOptions, keptOptions, type NetOptions, netOptions } from '../options';
 import { sendSyncParameters } from '../send/announce';
 import { freeSlot } from '../uuid/day-zero';
@@ -30,6 +29,8 @@ import { deletePeer, disconnect } from './disconnect';
 import { createConnection, createPath, destroyPath } from './object-tree';
 import { whenStored } from './stored-result';
 import { noteLeftDisks } from '../state/members';
+import { seatOf } from '../../control/contract/membership';
+import { forceConfiguredVoters } from '../uuid/change-membership';
 
 /** Combinations the kernel refuses, here and in net-options (9.7). */
 function checkNetOptions(host: HostState, options: NetOptions, old?: Connection): ControlReply | undefined {
@@ -159,7 +160,10 @@ const MAY_GIVE_UP_WRITES =
   'This node had no quorum, so the forgotten disk may have newer writes. A promotion gives them up. To keep them, add that peer again, and promote only once it is connected.';
 const mayLackWritesOf = ({ resource, now, backing }: Device, node: number): boolean =>
   !now.haveQuorum &&
-  (deletedDisks(resource).includes(node) || (backing?.superblock.peers[node]?.bitmapIndex ?? -1) >= 0);
+  (hasNode(resource.leftDisks, node) || (backing?.superblock.peers[node]?.bitmapIndex ?? -1) >= 0);
+
+const isVoter = ({ vote }: Device, node: number): boolean =>
+  vote.membership.sets.some((set) => seatOf(set, node) !== 'none');
 
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
@@ -175,5 +179,8 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
     slot.flags = 0;
     markDirty(device);
   }
+  // With quorum the members agree on the change, once each of them has forgotten the node.
+  for (const device of resource.devices)
+    if (isVoter(device, request.peerNodeId)) forceConfiguredVoters(device);
   whenStored(resource.devices, answer)(isAtRisk ? { ...OK, infoTexts: [MAY_GIVE_UP_WRITES] } : OK);
 }

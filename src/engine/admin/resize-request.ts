@@ -75,12 +75,12 @@ const REFUSALS: Partial<Record<DisksFollowed, number>> = {
   failed: ErrorCode.MetaIo,
 };
 
-/** Asks to resync new storage one peer at a time, unless a diskful Primary (kernel module, earlier release) would set no bits for it. */
+/** Asks to resync new storage one peer at a time, unless a diskful Primary with the kernel module would set no bits for it. */
 function resyncFlags({ resource, peerDevices }: Device): number {
   const setsBits = (peer: PeerDevice): boolean =>
     peer.connection.now.peerRole !== Role.Primary ||
     isDetached(peer.now.pdsk) ||
-    peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
+    peerSays(peer, UUID_FLAG.FROM_UDRBD);
   return resyncsInTurns(resource) && peerDevices.every(setsBits) ? DDS.NO_RESYNC | DDS.IN_TURNS : 0;
 }
 

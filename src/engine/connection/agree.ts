@@ -3,7 +3,9 @@ import { type ConnectionRefusal } from '../../control/contract/refusals';
 import { authMessage, CHALLENGE_BYTES } from '../../wire/auth';
 import { type WireFault } from '../../wire/fault';
 import {
+  agreeOnExtensions,
   agreeOnProtocol,
+  OWN_EXTENSIONS,
   FEATURE,
   NO_VOLUME,
   PROTOCOL_84_MAX,
@@ -73,10 +75,14 @@ function offerTo({ options, peerDevices, resource }: Connection): ProtocolOffer 
   return { ...OFFER, features: OFFER.features | FEATURE.RESYNC_WITHOUT_REPLICATION };
 }
 
+const extensionsOf = ({ resource }: Connection): bigint =>
+  resource.host.settings.extensions ?? OWN_EXTENSIONS;
+
 export function sendFeatures(connection: Connection): void {
   const offer = (connection.link.offer = offerTo(connection));
   const nodeIds = { senderNodeId: connection.resource.nodeId, receiverNodeId: connection.peerNodeId };
-  connection.link.sendData({ type: 'P_CONNECTION_FEATURES', volume: 0, ...offer, ...nodeIds });
+  const extensions = extensionsOf(connection);
+  connection.link.sendData({ type: 'P_CONNECTION_FEATURES', volume: 0, ...offer, ...nodeIds, extensions });
 }
 
 function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): AgreeStep {
@@ -98,6 +104,7 @@ function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATU
   }
   connection.agreedProtocol = protocol;
   connection.agreedFeatures = features;
+  connection.hasExtensions = agreeOnExtensions(extensionsOf(connection), packet.extensions);
   if (speaks84 && !resource.host.actions.drbd84.accepts(connection)) return 'give-up';
   link.setContext(agreement);
   const version = `Agreed network protocol version ${protocol}`;

@@ -3,7 +3,7 @@ import { StateCode } from '../../control/contract/codes';
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { type PacketName } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
-import { UUID_FLAG } from '../../wire/uuids110';
+import { agreedFlags, UUID_FLAG } from '../../wire/uuids110';
 import { onPeerDagtag } from '../handshake/lost-primary';
 import { resyncAfterUnstable } from '../handshake/resync-after-unstable';
 import { logLine } from '../model/object-log';
@@ -36,6 +36,8 @@ import { receiveUuids } from '../uuid/receive-uuids';
 import { onProtocol, onProtocolUpdate, plainName } from './agree';
 import { adoptPostponedSizes, receiveSizes } from './receive-sizes';
 import { receiveRole, receiveState } from './receive-state';
+import { reportOf } from '../model/voters-report';
+import { noteVotersReport, reviewMembership } from '../uuid/change-membership';
 
 /** The peer has refused the connection for good (engine.md 5.4). */
 function receiveDisconnect(connection: Connection): HandlerResult {
@@ -84,7 +86,8 @@ function onUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS110'>): Handle
     return peerFault(peerDevice, 'malformed', `Bitmap UUIDs of nodes 0x${mask.toString(16)} missing`);
   const sized = adoptPostponedSizes(peerDevice, packet.current);
   if (sized !== 'ok') return sized;
-  const next = receiveUuids(peerDevice, uuidsOfPacket(packet));
+  const flags = agreedFlags(packet.flags, peerDevice.connection.hasExtensions);
+  const next = receiveUuids(peerDevice, uuidsOfPacket({ ...packet, flags }));
   if (next !== 'nothing') {
     const compare = (): void => resyncAfterUnstable(peerDevice, next === 'resync-diskless-primary');
     // A comparison that we start must follow our UUIDs, which may still be waiting to be stored.
@@ -108,6 +111,14 @@ function onCurrentUuid(peerDevice: PeerDevice, packet: PacketOf<'P_CURRENT_UUID'
   refreshDerivedState(peerDevice.resource, 'receive-current-uuid');
   reconcile(peerDevice.device);
   peerDevice.resource.host.notices.peerDeviceChanged(peerDevice);
+}
+
+function onVoters(peerDevice: PeerDevice, packet: PacketOf<'P_VOTERS'>): HandlerResult {
+  const report = reportOf(packet);
+  if (report === undefined) return peerFault(peerDevice, 'malformed', 'Invalid list of voters');
+  noteVotersReport(peerDevice, report);
+  reviewMembership(peerDevice.device);
+  return 'ok';
 }
 
 function receiveReplication(peerDevice: PeerDevice, { enable }: PacketOf<'P_ENABLE_REPLICATION'>): void {
@@ -137,6 +148,7 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
 ];
 const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_SYNC_PARAM89', receiveSyncParameters),
+  onVolume('P_VOTERS', onVoters),
   onVolume('P_SIZES', receiveSizes),
   onVolume('P_UUIDS110', onUuids),
   onVolume('P_CURRENT_UUID', onCurrentUuid),

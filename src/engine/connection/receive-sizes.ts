@@ -16,7 +16,7 @@ import { type HandlerResult, peerFault, reconnectBecause } from '../model/packet
 import { noteRefusal } from '../model/refusals';
 import { hasOurSizes, sendSizes, sizesPacket } from '../send/announce';
 import { maximumSize } from '../size/cluster-resize';
-import { persistSize, setSize } from '../size/persist-size';
+import { persistSize, resizeDevice } from '../size/persist-size';
 import { restartBitmapExchange } from '../size/undecided-resize';
 import { noteHandshakeResult } from '../twopc/exchange';
 
@@ -159,7 +159,7 @@ function adoptWithDisk(peerDevice: PeerDevice, told: number): HandlerResult {
   }
   const known = device.size;
   const hasGrown = known > 0 && size > known;
-  if (size !== device.size) resize(device, size);
+  if (size !== device.size) resizeDevice(device, size);
   if (size < known && lacksRoom) passOnSmallerSize(peerDevice);
   if (peerDevice.inHandshake) {
     if (sizes.dSize > 0) expectNewStorage(peerDevice, Math.min(known, sizes.cSize));
@@ -222,7 +222,7 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';
-  if (device.size < size || !resource.isPrimary) resize(device, size);
+  if (device.size < size || !resource.isPrimary) resizeDevice(device, size);
   else if (canFollow) noteHandshakeResult(peerDevice, 'retry');
   // The packet may be older than the growth that another disk has reported. A handshake tells that from a small disk.
   else if (!peerDevice.inHandshake)
@@ -232,13 +232,4 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
     return refuse(peerDevice, text);
   }
   return 'ok';
-}
-
-/** Sets a size other than the present one; blocks that a disk gains are set out of sync. */
-function resize(device: Device, size: number): void {
-  const { host } = device.resource;
-  device.backing?.resizeBitmap(size, size > device.size);
-  setSize(device, size);
-  host.deviceResized(device);
-  host.notices.deviceChanged(device);
 }

@@ -27,6 +27,7 @@ import { beginConnecting } from './connect-transaction';
 import { encryptStreams } from './encrypt-streams';
 import { type EstablishedStreams, EstablishStreams } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
+import { noteVotersReport } from '../uuid/change-membership';
 
 /** Milliseconds before a failed handshake is tried again. */
 const RETRY_PAUSE = 1000;
@@ -42,6 +43,7 @@ const IGNORED_FOR_UNKNOWN_VOLUME: ReadonlySet<PacketName> = new Set<PacketName>(
   'P_UUIDS110',
   'P_CURRENT_UUID',
   'P_STATE',
+  'P_VOTERS',
   'P_ENABLE_REPLICATION_NEXT',
 ]);
 
@@ -84,12 +86,16 @@ export class Receiver {
     const options = { tag: 'connecting', verbose: true };
     if (setState(connection, { cstate: ConnectionState.Connecting }, options) < StateCode.Success) return;
     link.phase = 'establishing';
-    if (!link.beginAttempt()) return this.establish(connection);
+    if (link.beginAttempt()) this.establishLater(connection);
+    else this.establish(connection);
+  }
+  private establishLater(connection: Connection): void {
     const timer = connection.resource.after(RETRY_PAUSE, () => this.establish(connection));
-    link.setTimer('retry', timer);
+    connection.link.setTimer('retry', timer);
   }
   private establish(connection: Connection): void {
-    const { link } = connection;
+    const { link, resource } = connection;
+    if (resource.devices.some(({ vote }) => vote.isFailing)) return this.establishLater(connection);
     const waiter: BalancedWaiter = {
       onEstablished: (streams) => this.awaitTurn(connection, streams),
       onCannotEstablish: (reason) => {
@@ -318,6 +324,7 @@ export class Receiver {
   private afterAuthentication(connection: Connection): void {
     const { link } = connection;
     link.phase = 'running';
+    for (const peerDevice of connection.peerDevices) noteVotersReport(peerDevice, undefined);
     sendProtocol(connection);
     // The nodes of a cluster connect one after the other, so the wait for the states grows with the number of connections.
     const turns = connection.resource.connections.length;

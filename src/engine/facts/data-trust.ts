@@ -1,4 +1,5 @@
 /** Decides whether a disk may be UpToDate (engine.md 2.3, the last three paragraphs). sanitize-disk.ts lists what makes it UpToDate. */
+import { isByConfiguration } from '../../control/contract/membership';
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -67,10 +68,10 @@ export const ownDiskKnowsVote = ({ backing, vote }: Device): boolean =>
 
 /** No disk knows the UUID of the vote: there is no vote, the disks were restored or recreated, or nothing was written under that UUID. */
 export function isVoteVoid(device: Device, seen = device.vote.seenSince): boolean {
-  const { options, now, vote, peerDevices, resource } = device;
+  const { options, now, vote, peerDevices } = device;
   const isSeen =
     options.intentionalDiskless ||
-    (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device) && deletedDisks(resource).length === 0);
+    (now.disk >= DiskState.Inconsistent && !ownDiskKnowsVote(device) && deletedDisks(device).length === 0);
   const lacksIt = ({ peerNodeId, now: { repl, pdsk } }: PeerDevice): boolean =>
     hasNode(vote.unknownTo, peerNodeId) &&
     ((repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent) || hasNode(seen, peerNodeId));
@@ -88,8 +89,7 @@ function mayBeOnMissingDisk({ device, peers }: DeviceChange, side: Side, uuid: b
   const wasSeenWithout = (peer: PeerDeviceChange): boolean =>
     isMissing(peer, 'new') && sameUuid(uuid, device.vote.uuid) && isVoteVoid(device);
   return (
-    deletedDisks(device.resource).length > 0 ||
-    peers.some((peer) => isMissing(peer, side) && !wasSeenWithout(peer))
+    deletedDisks(device).length > 0 || peers.some((peer) => isMissing(peer, side) && !wasSeenWithout(peer))
   );
 }
 
@@ -97,9 +97,13 @@ const isMissing = (peer: PeerDeviceChange, side: Side): boolean =>
   wantsBitmap(peer.peerDevice) &&
   (peer[side].repl === ReplicationState.Off || peer[side].pdsk < DiskState.Inconsistent);
 
-/** Under quorum, a disk that `del-peer` has removed counts as missing until `forget-peer`. */
-export const deletedDisks = ({ usesQuorum, leftDisks, connections }: Resource): number[] =>
-  usesQuorum && leftDisks !== NO_NODES ? nodesIn(leftDisks & ~nodesOf(connections)) : [];
+/** Under quorum, a disk that `del-peer` has removed counts as missing until `forget-peer`, or until the members have agreed to drop it. */
+export function deletedDisks({ resource: { usesQuorum, leftDisks, connections }, vote }: Device): number[] {
+  if (!usesQuorum || leftDisks === NO_NODES) return [];
+  const isVoter = (node: number): boolean =>
+    vote.membership.sets.some((set) => isByConfiguration(set) || hasNode(set.disks, node));
+  return nodesIn(leftDisks & ~nodesOf(connections)).filter(isVoter);
+}
 
 /** This disk has never had `uuid`. A UUID that we created and withdrew unused stands for the same data, so it counts as known. */
 export function isUnknownTo(device: Device, uuid: bigint): boolean {

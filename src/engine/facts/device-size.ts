@@ -91,6 +91,10 @@ function sizeInUse({ sizes, connection, device }: PeerDevice): number {
   return connection.now.peerRole === Role.Primary ? device.size : 0;
 }
 
+/** The size that all UpToDate peers have reported in use, which is the size of the volume; 0 if there is no such peer. */
+export const servedSize = ({ peerDevices }: Device): number =>
+  smallest(peerDevices.filter(({ now }) => now.pdsk === DiskState.UpToDate).map(({ sizes }) => sizes.cSize));
+
 const UNITS = ['KB', 'MB', 'GB', 'TB', 'PB', 'EB'] as const;
 
 /** `16 MB (16344 KB)`. */

@@ -10,9 +10,9 @@ export const isFollower = (peer: PeerDevice): boolean =>
   peer.connection.capabilities.followsNewUuids &&
   (peer.now.repl === ReplicationState.Established || confirmsInVerify(peer)) &&
   peer.now.pdsk === DiskState.UpToDate;
-/** During a verify, a kernel module confirms no new UUID, nor does a release of udrbd that knows no bad blocks. */
+/** During a verify, a kernel module confirms no new UUID. */
 const confirmsInVerify = (peer: PeerDevice): boolean =>
-  isVerify(peer.now.repl) && peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS);
+  isVerify(peer.now.repl) && peerSays(peer, UUID_FLAG.FROM_UDRBD);
 
 export const hasYetToConfirm = (peer: PeerDevice, uuid: bigint): boolean =>
   isFollower(peer) && peer.uuids !== undefined && !sameUuid(peer.uuids.currentUuid, uuid);

@@ -1,4 +1,5 @@
 /** Whether a device has quorum (engine.md 3.1), and whether it would have without a peer. */
+import { isByConfiguration, type Seat, seatOf, type Voters } from '../../control/contract/membership';
 import {
   hasCopies,
   type QuorumNode,
@@ -9,14 +10,21 @@ import {
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { relationTo, sameUuid } from '../model/lineage';
-import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
+import { type Device, ownNode, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
-import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask } from '../node-mask';
-import { deletedDisks, hasNewerUuidThan, isDetached, isRealUuid } from './data-trust';
+import { complement, hasNode, MAX_NODES, NO_NODES, type NodeMask, nodesIn } from '../node-mask';
+import { deletedDisks, hasNewerUuidThan, isDetached, isRealUuid, peerSlotsOf } from './data-trust';
 import { mayHaveBecomeUpToDate } from './absent-disk';
 import { hasOwnData, servesData } from './node-data';
-import { decideQuorum, NO_PEER_WITH_QUORUM, type QuorumDecision, type QuorumPeer } from './quorum';
+import {
+  decideQuorum,
+  jointDecision,
+  NO_PEER_WITH_QUORUM,
+  type QuorumDecision,
+  type QuorumPeer,
+} from './quorum';
 import { equivalentUuids, hasWithdrawnUuid } from './unused-uuid';
+import { membershipOf } from './voters';
 
 export const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -69,8 +77,39 @@ function peersByMetadata(node: DeviceChange, side: Side, lost: NodeMask): Quorum
     else if (hasNode(lost & device.resource.leftTogether, id))
       peers.push({ ...unconfiguredPeer(device, flags, id, lost), allowRemoteRead: false });
   }
-  if (!device.known.awaitsVoters) return peers;
+  return peers;
+}
+
+/** The other nodes of a stored set. Whether one has a disk is the set's to say, and not our drbd.conf's, which may not even name it. */
+function peersOfSet(node: DeviceChange, side: Side, lost: NodeMask, voters: Voters): QuorumPeer[] {
+  const { device } = node;
+  const hasDisk = node[side].disk > DiskState.Attaching;
+  const others = (voters.disks | voters.diskless) & ~ownNode(device.resource);
+  return nodesIn(others).map((id) => {
+    const flags = hasDisk ? (peerSlotsOf(device)[id]?.flags ?? 0) : 0;
+    const peer = node.peers.find((candidate) => candidate.peerDevice.peerNodeId === id);
+    const configured = peer && configuredPeer(peer, side, flags, lost);
+    const seen = configured && (hasDisk ? configured : asSeenByClient(node, configured, peer));
+    const voter = seen ?? unconfiguredPeer(device, flags, id, hasDisk ? lost : NO_NODES);
+    if (hasNode(voters.disks, id)) return { ...voter, intentionalDiskless: false };
+    return { ...voter, intentionalDiskless: true, pdsk: DiskState.Diskless };
+  });
+}
+
+function otherVoters(node: DeviceChange, side: Side, voters: Voters): QuorumPeer[] {
+  const { now, resource, known } = node.device;
+  const lost = now.haveQuorum ? complement(resource.members) : NO_NODES;
+  const hasDisk = node[side].disk > DiskState.Attaching;
+  const byConfiguration = hasDisk ? peersByMetadata : peersWithoutMetadata;
+  const peers = (isByConfiguration(voters) ? byConfiguration : peersOfSet)(node, side, lost, voters);
+  if (!hasDisk || !known.awaitsVoters) return peers;
   return peers.map((peer) => (peer.connected && !peer.intentionalDiskless ? asAbsent(peer) : peer));
+}
+
+function ownSeat(node: DeviceChange, side: Side, voters: Voters): Seat {
+  const { device } = node;
+  if (!isByConfiguration(voters)) return seatOf(voters, device.resource.nodeId);
+  return node[side].disk === DiskState.Diskless && device.options.intentionalDiskless ? 'diskless' : 'disk';
 }
 
 const asAbsent = (peer: QuorumPeer): QuorumPeer => ({
@@ -95,9 +134,7 @@ function asSeenByClient(node: DeviceChange, seen: QuorumPeer, { peerDevice }: Pe
 
 const peersWithoutMetadata = (node: DeviceChange, side: Side, lost: NodeMask): QuorumPeer[] => [
   ...node.peers.map((peer) => asSeenByClient(node, configuredPeer(peer, side, 0, lost), peer)),
-  ...deletedDisks(node.device.resource).map((id) =>
-    unconfiguredPeer(node.device, PeerFlag.HAVE_BITMAP, id, NO_NODES),
-  ),
+  ...deletedDisks(node.device).map((id) => unconfiguredPeer(node.device, PeerFlag.HAVE_BITMAP, id, NO_NODES)),
 ];
 
 /** The peer's disk has a later UUID than this Primary has ever exposed: it votes for the nodes with newer data. */
@@ -106,13 +143,13 @@ const hasOvertakenPrimary = (peer: PeerDevice): boolean =>
   hasNewerUuidThan(peer, peer.device.exposedUuid) &&
   !equivalentUuids(peer.device).some((uuid) => sameUuid(uuid, peer.peerUuid));
 
-const YIELDED: QuorumDecision = {
+const without = (text: string): QuorumDecision => ({
   have: false,
   byTiebreaker: false,
   byUpToDateDisks: false,
   countedDisks: 0,
-  text: 'another Primary goes on without this one',
-};
+  text,
+});
 
 /** Computes the quorum of a device on one side of a change. */
 export function computeQuorum(
@@ -120,20 +157,29 @@ export function computeQuorum(
   side: Side,
   hadQuorum = node.device.now.quorum,
 ): QuorumDecision {
-  const { device } = node;
-  const { resource } = device;
-  const { disk } = node[side];
-  if (resource.next.yieldsTo !== NO_NODES) return YIELDED;
-  const lost = device.now.haveQuorum ? complement(resource.members) : NO_NODES;
+  const { resource, vote } = node.device;
+  if (resource.next.yieldsTo !== NO_NODES) return without('another Primary goes on without this one');
+  if (vote.isFailing) return without('this node cannot store its vote');
+  const { sets } = membershipOf(node, side);
+  return sets.map((voters) => quorumAmong(voters, node, side, hadQuorum)).reduce(jointDecision);
+}
+
+export function quorumAmong(
+  voters: Voters,
+  node: DeviceChange,
+  side: Side,
+  hadQuorum: boolean,
+): QuorumDecision {
+  const { now, resource } = node.device;
   return decideQuorum({
     quorum: resource.options.quorum,
     minimumRedundancy: resource.options.quorumMinimumRedundancy,
-    disk,
-    intentionalDiskless: device.options.intentionalDiskless,
+    disk: node[side].disk,
+    seat: ownSeat(node, side, voters),
     quorumNow: hadQuorum,
-    countedDisks: device.now.countedDisks,
-    hadTiebreaker: device.now.byTiebreaker,
-    peers: (disk > DiskState.Attaching ? peersByMetadata : peersWithoutMetadata)(node, side, lost),
+    countedDisks: now.countedDisks,
+    hadTiebreaker: now.byTiebreaker,
+    peers: otherVoters(node, side, voters),
   });
 }
 

@@ -1,4 +1,5 @@
 /** Quorum (engine.md 3) as a decision over plain values. */
+import { type Seat } from '../../control/contract/membership';
 import { type QuorumSetting, type Tally, votesNeeded } from '../../control/contract/quorum';
 import { DiskState } from '../../control/contract/states';
 
@@ -25,14 +26,15 @@ export interface QuorumInput {
   readonly quorum: QuorumSetting;
   readonly minimumRedundancy: QuorumSetting;
   readonly disk: DiskState;
-  readonly intentionalDiskless: boolean;
+  /** How this node itself counts. */
+  readonly seat: Seat;
   /** The computed quorum of the committed state; the tiebreaker keeps it, never grants it. */
   readonly quorumNow: boolean;
   /** We had the tiebreaker's vote in the committed state, whether or not there were enough UpToDate disks for quorum. */
   readonly hadTiebreaker: boolean;
   /** `DeviceState.countedDisks` of the committed state. */
   readonly countedDisks: number;
-  /** With a disk: every node the meta-data knows. Without: the configured peers. */
+  /** The other voters. */
   readonly peers: readonly QuorumPeer[];
 }
 export interface QuorumDecision {
@@ -95,10 +97,9 @@ function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): bool
 function countVoters(input: QuorumInput): QuorumCounts {
   const counts = emptyCounts();
   const hasDisk = input.disk > DiskState.Attaching;
-  if (input.disk === DiskState.UpToDate) counts.upToDate++;
-  else if (hasDisk) counts.present++;
-  else if (input.disk === DiskState.Diskless && input.intentionalDiskless) counts.diskless++;
-  else counts.unknown++;
+  if (input.seat === 'diskless') counts.diskless++;
+  else if (input.seat === 'disk')
+    counts[input.disk === DiskState.UpToDate ? 'upToDate' : hasDisk ? 'present' : 'unknown']++;
   for (const peer of input.peers) {
     if (!peer.allowRemoteRead) continue;
     if (peer.intentionalDiskless && !peer.tiebreaker) continue;
@@ -169,6 +170,18 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
     byTiebreaker,
     countedDisks: byTiebreaker ? disksBeside : countedDisks,
     text: refusalText(input, { voters, present: visible, copies: counts.upToDate }, minimumAt),
+  };
+}
+
+/** While the membership changes, a node needs quorum among the old voters and among the new ones. */
+export function jointDecision(one: QuorumDecision, two: QuorumDecision): QuorumDecision {
+  const hasVotes = ({ have, byTiebreaker }: QuorumDecision): boolean => have || byTiebreaker;
+  return {
+    have: one.have && two.have,
+    byTiebreaker: hasVotes(one) && hasVotes(two) && (one.byTiebreaker || two.byTiebreaker),
+    byUpToDateDisks: one.byUpToDateDisks && two.byUpToDateDisks,
+    countedDisks: Math.max(one.countedDisks, two.countedDisks),
+    text: one.have ? two.text : one.text,
   };
 }
 

@@ -19,6 +19,7 @@ import {
 } from './data-trust';
 import { hasOwnData, servesData } from './node-data';
 import { isOrBecomesSyncTarget, peerSays } from './derived';
+import { isOutsider } from './voters';
 
 export const knowsVote = ({ device, uuids }: PeerDevice): boolean =>
   uuids !== undefined && device.vote.uuid !== 0n && relationTo(uuids, device.vote.uuid) !== 'unknown';
@@ -109,12 +110,6 @@ function mayGetOlderData(peer: PeerDevice): boolean {
   );
 }
 
-/** We have no stored vote yet, and the connecting peer lost quorum only because our disk was added as a voter. */
-const lostQuorumToUs = (peer: PeerDevice): boolean =>
-  peer.device.vote.uuid === 0n &&
-  peer.now.repl === ReplicationState.Off &&
-  peerSays(peer, UUID_FLAG.HAD_QUORUM);
-
 /**
  * Whether to refuse a peer that connects or reports a better disk. One with quorum is accepted: it was forced, or others have voted.
  * Without data or a stored vote we may have been in the last majority, so we wait until we have seen every disk, then accept the newest.
@@ -133,8 +128,9 @@ export function withholdsVote(peer: PeerDevice, peerDisk: DiskState, peerRole: R
   const needsNoVote = peer.now.repl === ReplicationState.Off || peerDevices.some(isWorkingPrimary);
   const isVouchedFor =
     session.peerQuorate && (peerRole === Role.Primary || (peerDisk === DiskState.UpToDate && needsNoVote));
-  if ((peerDisk < lowest && !mayResume) || isVouchedFor || hasUuidThatKnowsVote(peer)) return false;
-  if (peerDisk === DiskState.UpToDate && lostQuorumToUs(peer)) return false;
+  if ((peerDisk < lowest && !mayResume) || isVouchedFor) return false;
+  if (peerDisk >= DiskState.Consistent && now.disk < DiskState.Consistent && isOutsider(peer)) return true;
+  if (hasUuidThatKnowsVote(peer)) return false;
   if (
     vote.uuid === 0n
       ? options.intentionalDiskless || now.disk >= DiskState.Outdated

@@ -1,5 +1,5 @@
 /** Chooses a resync by bitmap where the bitmap UUIDs do not match, but the two bitmaps are known to cover all differences. */
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { isSetTo } from '../facts/data-trust';
 import { type Lineage, sameUuid } from '../model/lineage';
 import { readBitmapUuid } from '../model/peer-uuids';
@@ -15,7 +15,7 @@ import { type Rule, source, type Strategy, target } from './strategy';
 export function avoidFullSync(view: View, rule: Rule, strategy: Strategy, isCompared = false): Strategy {
   if (rule === 'just-created-self' || rule === 'just-created-peer') return strategy;
   // Not with a kernel module, which as a target sets all bits or clears its own.
-  if ((view.peer.flags & OWN_UUID_FLAGS) === 0n) return strategy;
+  if ((view.peer.flags & UUID_FLAG.FROM_UDRBD) === 0n) return strategy;
   // Only the source knows whether a full sync is needed. If so, it sets all bits and sends them.
   if (strategy.kind === 'target' && strategy.how === 'set-bitmap') return target('use-bitmap');
   if (!setsAllBits(view.peerDevice, strategy)) return strategy;

@@ -1,7 +1,7 @@
 /** A split brain under quorum: writes have completed on one side only, and that side alone can have quorum with an UpToDate disk. */
 import { isExclusive } from '../../control/contract/quorum';
 import { DiskState, Role } from '../../control/contract/states';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { authoritativeNodes, hasUpToDatePeerDisk } from '../facts/derived';
 import { wantsBitmap } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
@@ -10,7 +10,7 @@ import { type View } from './handshake-view';
 import { type Side } from './split-brain';
 
 const bothLetQuorumDecide = ({ peerDevice, peer }: View): boolean =>
-  peerDevice.resource.usesQuorum && has(peer, OWN_UUID_FLAGS);
+  peerDevice.resource.usesQuorum && has(peer, UUID_FLAG.FROM_UDRBD);
 
 /** A kernel module lets quorum decide only between stable nodes with equal bitmap UUIDs, and does not try again. */
 export const waitsForQuorum = (view: View): boolean => !view.attach && bothLetQuorumDecide(view);
@@ -18,7 +18,7 @@ export const waitsForQuorum = (view: View): boolean => !view.attach && bothLetQu
 /** A side wins by quorum. Between udrbd nodes that need a majority it must also be UpToDate; a kernel module ignores the disk state. */
 function serves({ peerDevice: { resource, device }, peer }: View, quorum: boolean, disk: DiskState): boolean {
   const disks = device.peerDevices.filter(wantsBitmap).length + 1;
-  const needsDisk = isExclusive(resource.options.quorum, disks) && has(peer, OWN_UUID_FLAGS);
+  const needsDisk = isExclusive(resource.options.quorum, disks) && has(peer, UUID_FLAG.FROM_UDRBD);
   return quorum && (disk === DiskState.UpToDate || !needsDisk);
 }
 const weServe = (view: View): boolean =>

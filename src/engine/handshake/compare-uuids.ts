@@ -1,6 +1,6 @@
 /** The comparison of two nodes' UUIDs (engine.md 5.7). Pure; the first matching rule decides. */
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { capabilitiesOf } from '../capabilities';
 import { isSetTo } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';
@@ -128,7 +128,7 @@ function compareDifferent(comparison: Comparison): Decision {
 }
 /** A UUID enters the history only when it is no node's bitmap UUID any more. A kernel module compares only the two histories. */
 const shareFormerUuid = (node: ComparedNode, other: ComparedNode): boolean =>
-  [node, other].every((one) => has(one, OWN_UUID_FLAGS)) &&
+  [node, other].every((one) => has(one, UUID_FLAG.FROM_UDRBD)) &&
   formerUuids(node).some((uuid) => inHistory(uuid, formerUuids(other)));
 const formerUuids = ({ history, bitmap }: ComparedNode): bigint[] =>
   [...history, ...bitmap].filter(
@@ -140,7 +140,7 @@ const isStillBlank = (node: ComparedNode, other: ComparedNode): boolean =>
   !has(node, UUID_FLAG.SYNC_TARGET) &&
   node.history.every((uuid) => uuid === 0n) &&
   !has(other, UUID_FLAG.INCONSISTENT) &&
-  [node, other].every((one) => has(one, OWN_UUID_FLAGS));
+  [node, other].every((one) => has(one, UUID_FLAG.FROM_UDRBD));
 
 /** If the target once had the source's bitmap UUID, that bitmap covers all that has changed since. */
 function resyncOfAncestor(bitmapUuid: bigint, older: ComparedNode): SyncHow {

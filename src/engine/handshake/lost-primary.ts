@@ -5,7 +5,7 @@
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { allOfSome } from '../all-of-some';
 import { currentUuidOf, hasReconcileHold, isKnownDisk, isSetTo } from '../facts/data-trust';
 import {
@@ -189,7 +189,7 @@ function byUuids(peerDevice: PeerDevice): Direction {
 
 /** Each side decides by itself, and a kernel module does not reconcile during a verify. */
 const isComparable = (peer: PeerDevice): boolean =>
-  (isVerify(peer.now.repl) ? peerSays(peer, OWN_UUID_FLAGS) : !isInResync(peer.now.repl)) &&
+  (isVerify(peer.now.repl) ? peerSays(peer, UUID_FLAG.FROM_UDRBD) : !isInResync(peer.now.repl)) &&
   (peer.device.now.disk === DiskState.Consistent || peer.device.now.disk === DiskState.UpToDate);
 
 /** The directions of all volumes as one; `incomparable` also if they contradict each other. */

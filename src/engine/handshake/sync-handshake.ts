@@ -4,7 +4,7 @@
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { mayHaveTakenOlderBlocks } from '../facts/unflushed-writes';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { resolvedCurrent } from '../facts/own-uuids';
@@ -121,7 +121,7 @@ function missedEnd({ peerDevice, peer, peerRole, peerDisk, ownDiskAsSeen }: View
       ? [peerRole, peerDisk, resource.now.role]
       : [resource.now.role, ownDiskAsSeen, peerRole];
   const isPromoted = role === Role.Primary && disk === DiskState.UpToDate && sourceRole !== Role.Primary;
-  return isPromoted && (peer.flags & OWN_UUID_FLAGS) !== 0n ? undefined : session.missedEnd;
+  return isPromoted && (peer.flags & UUID_FLAG.FROM_UDRBD) !== 0n ? undefined : session.missedEnd;
 }
 
 function compare(view: View): Decision {
@@ -158,7 +158,7 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   const { self, peer, peerDevice, attach } = view;
   const isSaid = (flag: bigint): boolean => ((self.flags | peer.flags) & flag) !== 0n;
   // A kernel module would not try again.
-  if ((peer.flags & OWN_UUID_FLAGS) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
+  if ((peer.flags & UUID_FLAG.FROM_UDRBD) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.usesQuorum;
   // Our resync may have begun since we sent our flags, if this peer answers our attach late.
   if (isSaid(UUID_FLAG.SYNC_TARGET) || resolvedCurrent(peerDevice.device, peerDevice).syncTarget)
@@ -202,7 +202,7 @@ function needsItsBitsNow(
   if (ownDisk < DiskState.Outdated || peerDisk < DiskState.Outdated) return false;
   if (ownDisk === DiskState.UpToDate && mayHaveTakenOlderBlocks(peerDevice)) return true;
   // Two disks that are attached at the same moment are compared outside a handshake, where KEEPS_BITS is not sent.
-  const keepsBits = peerDevice.inHandshake ? UUID_FLAG.KEEPS_BITS : OWN_UUID_FLAGS;
+  const keepsBits = peerDevice.inHandshake ? UUID_FLAG.KEEPS_BITS : UUID_FLAG.FROM_UDRBD;
   return (peer.flags & keepsBits) === 0n && !peerBitsAwaitChoice(peerDevice, peerRole);
 }
 

@@ -39,6 +39,8 @@ export interface Actions {
   newCurrentUuidSettled(device: Device): void;
   /** The UUID that this node uses, or has stored, may have changed. */
   storeVote(device: Device): void;
+  /** The vote is stored, or cannot be. */
+  voteProgressed(device: Device): void;
   /** A diskless Primary has sent a new current UUID (engine.md 4.5); `newUuidStored`: the given peer has stored it. */
   newUuidAnnounced(device: Device): void;
   newUuidStored(peerDevice: PeerDevice): void;

@@ -1,4 +1,5 @@
 /** What is known of UUIDs beyond the meta-data and the last packets: one record for a device, one for each peer. It outlasts connections. */
+import { type Membership } from '../../control/contract/membership';
 import { complement, NO_NODES, type NodeMask } from '../node-mask';
 
 export class KnownUuids {
@@ -10,6 +11,8 @@ export class KnownUuids {
   hasUsedPeersData = false;
   /** Connected voters have yet to compare the UUIDs of the disk that we have attached (admin/await-voters.ts). */
   awaitsVoters = false;
+  /** The change of the membership for which a two-phase commit is under way. */
+  completingMembership: Membership | undefined;
   /** The current UUID of the disk that this device had last; 0 = none. */
   lastDiskUuid = 0n;
   /** Under quorum: the UUID of our vote, else the exposed one, if this Secondary has attached a disk that lacks it. 0 once that disk is UpToDate. */

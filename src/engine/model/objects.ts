@@ -30,12 +30,15 @@ import { Session } from './session';
 import { TransactionState } from './transaction-state';
 import { ResourceTwopc } from './twopc-state';
 import { StoredVote } from './stored-vote';
+import { type VotersReport } from './voters-report';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
   readonly nodeName: string;
   /** The highest protocol to offer: with 101 two engines talk to each other as to DRBD 8.4, for the simulator. */
   readonly protocolMax?: number | undefined;
+  /** What to announce in place of `OWN_EXTENSIONS`: with 0 peers treat this engine as a kernel module, for the simulator. */
+  readonly extensions?: bigint | undefined;
   readonly exportListener?: ExportListener;
   /** For front ends that report no close, as a loop device: closes what is no longer open. `done` is an engine input of its own. */
   readonly lookAtOpeners?: (done: () => void) => void;
@@ -143,6 +146,8 @@ export class Resource {
   leftDisks: NodeMask = NO_NODES;
   /** As a tiebreaker: nodes that had quorum when we lost them, and without which we have not voted since. */
   keepsVoteFor: NodeMask = NO_NODES;
+  /** By node id: until when that node may serve reads because we have answered its ping (state/leases.ts). */
+  readonly grantedLeases = new Map<number, number>();
   /** The invariant that was last found violated, until `resume-io`. */
   violation: string | undefined;
   readonly transaction = new TransactionState();
@@ -215,6 +220,8 @@ export class Connection {
   /** Agreed with the peer at the last handshake; 0 before the first. */
   agreedProtocol = 0;
   agreedFeatures = 0;
+  /** The peer is udrbd, with the same version of the extensions to DRBD's protocol. */
+  hasExtensions = false;
   /** Why the connection was last refused or dropped (refusals.ts). */
   refusal: ConnectionRefusal | undefined;
 
@@ -292,8 +299,6 @@ export class Device {
   forceDetach = false;
   /** This node had quorum alone when its disk was last used. */
   restoreQuorum = false;
-  /** Quorum was lost only because a new disk began to count. No node has left since, and no neighbour has connected to another disk. */
-  lostQuorumToNewDisk = false;
   /**
    * The result of the last resync as target. `failed`: blocks could not be read or written, and only an operator can help. `stable`: the
    * source was stable, and no data have come from an unstable one since.
@@ -322,7 +327,9 @@ export class Device {
     const haveQuorum = !resource.usesQuorum;
     this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
-    this.vote = new StoredVote(resource.host.ports.votes, resource, vnr);
+    this.vote = new StoredVote(resource.host.ports.votes, this, () =>
+      resource.host.actions.voteProgressed(this),
+    );
   }
 
   get unregistered(): boolean {
@@ -396,6 +403,8 @@ export class PeerDevice {
   /** The peer's UUIDs as last received. */
   uuids: PeerUuids | undefined;
   readonly known = new KnownPeerUuids();
+  /** Its last P_VOTERS. A kernel module sends none, nor does a node that has never used quorum. */
+  votersReport: VotersReport | undefined;
   readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0 };
   session = new Session();
   /** The last resync decision. Code that waits while a resync starts continues only if this is still the same object. */

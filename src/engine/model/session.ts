@@ -5,6 +5,7 @@
 import { type DiskState, ReplicationState, type Role } from '../../control/contract/states';
 import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 import { type NodeMask } from '../node-mask';
+import { type VotersReport } from './voters-report';
 
 /** A Primary has replaced one current UUID by the next, without the `weak` nodes. */
 export interface CreatedUuid {
@@ -49,6 +50,9 @@ export class Session {
 
   /** Packets that are queued behind UUIDs which have to be stored before they are sent. */
   behindUuids: (() => void)[] | undefined;
+
+  /** Our last P_VOTERS. */
+  toldVoters: VotersReport | undefined;
 
   /** P_SCRUB_NOTE packets received. */
   scrubNotes = 0;

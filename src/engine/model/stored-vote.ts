@@ -1,43 +1,78 @@
-/** The stored vote: a volume's newest UUID, kept on the host's own storage, so that the node knows it after a restart or without its disk. */
-import { type StoredVotes } from '../ports';
+/**
+ * The stored vote: a volume's newest UUID and its membership, kept on the host's own storage, so that the node knows them after a restart
+ * or without its disk.
+ */
+import { type Membership, NO_MEMBERSHIP, sameMembership } from '../../control/contract/membership';
+import { type StoredVotes, type TimerHandle, type Vote } from '../ports';
 import { withoutPrimaryBit } from './lineage';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';
 
+/** Milliseconds before a failed store is repeated. */
+const RETRY = 1000;
+/** Milliseconds after which a store that has not ended counts as failed: as long as a peer waits for a write by default. */
+const PATIENCE = 42_000;
+
+/** The device, as far as its vote needs it. */
+export interface VoteOwner {
+  readonly resource: { readonly name: string; after(milliseconds: number, run: () => void): TimerHandle };
+  readonly vnr: number;
+  readonly unregistered: boolean;
+}
+
+const sameVote = (a: Vote, b: Vote): boolean =>
+  a.uuid === b.uuid && sameMembership(a.membership, b.membership);
+
 export class StoredVote {
-  /** The UUID, with `doubtsAbsence` as its lowest bit. */
-  private wanted: bigint;
-  private stored: bigint;
+  /** Its UUID has `doubtsAbsence` as the lowest bit. */
+  private wanted: Vote;
+  private durable: Vote;
+  /** `failing`: the node must not vote, and stores keep being tried. */
+  private stage: 'stored' | 'storing' | 'failing' = 'stored';
   private waiters: (() => void)[] = [];
-  isStoring = false;
   /** Nodes whose disks did not have the voted UUID, as a current or former one, when we last saw them. */
   unknownTo: NodeMask = NO_NODES;
   /** Nodes seen after the last disk that may have had the voted UUID. That disk may have resynced any other before it was replaced. */
   seenSince: NodeMask = NO_NODES;
 
+  /** `onProgress` is called when a store has ended and when storing begins to fail, before any waiter. */
   constructor(
     private readonly port: StoredVotes | undefined,
-    private readonly resource: { readonly name: string },
-    private readonly volume: number,
+    private readonly owner: VoteOwner,
+    private readonly onProgress: () => void,
   ) {
-    this.wanted = this.stored = port?.recall(resource.name, volume) ?? 0n;
+    const none = { uuid: 0n, membership: NO_MEMBERSHIP };
+    this.wanted = this.durable = port?.recall(owner.resource.name, owner.vnr) ?? none;
   }
 
   /** The newest current UUID that this node has used; 0 = none. */
   get uuid(): bigint {
-    return withoutPrimaryBit(this.wanted);
+    return withoutPrimaryBit(this.wanted.uuid);
   }
   /** Our disk's meta-data may record a node as Outdated or as no member, although it has been in contact since. */
   get doubtsAbsence(): boolean {
-    return (this.wanted & 1n) !== 0n;
+    return (this.wanted.uuid & 1n) !== 0n;
+  }
+  get membership(): Membership {
+    return this.wanted.membership;
+  }
+  get storedMembership(): Membership {
+    return this.durable.membership;
+  }
+  /** Whatever relies on the vote has to wait. */
+  get isStoring(): boolean {
+    return this.stage === 'storing';
+  }
+  /** The host's storage fails or hangs. Nothing waits for it: the node has neither quorum nor peers until it works again. */
+  get isFailing(): boolean {
+    return this.stage === 'failing';
   }
 
-  /** If this starts a write to storage, `stored` is called when that has finished. */
-  set(uuid: bigint, doubtsAbsence: boolean, stored: () => void): void {
+  set(uuid: bigint, doubtsAbsence: boolean): void {
     if (withoutPrimaryBit(uuid) !== this.uuid) this.unknownTo = NO_NODES;
-    this.wanted = withoutPrimaryBit(uuid) | (doubtsAbsence ? 1n : 0n);
-    if (this.isStoring || this.wanted === this.stored) return;
-    this.storeNext();
-    if (this.isStoring) this.waiters.push(stored);
+    this.want({ ...this.wanted, uuid: withoutPrimaryBit(uuid) | (doubtsAbsence ? 1n : 0n) });
+  }
+  setMembership(membership: Membership): void {
+    this.want({ ...this.wanted, membership });
   }
 
   /** Records whether a disk may have the voted UUID. A blank one may have been resynced and replaced again since we last saw it. */
@@ -54,11 +89,29 @@ export class StoredVote {
     else done();
   }
 
-  private storeNext(): void {
-    const { port, wanted } = this;
-    this.isStoring = port !== undefined && wanted !== this.stored;
-    this.stored = wanted;
-    if (this.isStoring) port?.store(this.resource.name, this.volume, wanted, () => this.storeNext());
-    else for (const waiter of this.waiters.splice(0)) this.whenStored(waiter);
+  private want(vote: Vote): void {
+    this.wanted = vote;
+    if (this.port === undefined) this.durable = vote;
+    else if (this.stage === 'stored' && !sameVote(vote, this.durable)) {
+      this.stage = 'storing';
+      this.store(this.port);
+    }
+  }
+  private store(port: StoredVotes): void {
+    const { owner, wanted } = this;
+    const timer = owner.resource.after(PATIENCE, () => this.enter('failing'));
+    port.store(owner.resource.name, owner.vnr, wanted, (isStored) => {
+      timer.cancel();
+      if (isStored) this.durable = wanted;
+      else owner.resource.after(RETRY, () => owner.unregistered || this.store(port));
+      if (isStored && !sameVote(wanted, this.wanted)) this.store(port);
+      else this.enter(isStored ? 'stored' : 'failing');
+    });
+  }
+  private enter(stage: 'stored' | 'failing'): void {
+    if (stage === this.stage) return;
+    this.stage = stage;
+    if (!this.owner.unregistered) this.onProgress();
+    for (const waiter of this.waiters.splice(0)) this.whenStored(waiter);
   }
 }

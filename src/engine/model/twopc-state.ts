@@ -117,6 +117,8 @@ export interface ClusterChange {
   word(): ChangeWord;
   /** Asked after all nodes have agreed: why this node would still have no quorum afterwards, if so. */
   readonly whyNoQuorum?: (outcome: ClusterOutcome) => string | undefined;
+  /** A promotion: it begins only when no node that we have lost can hold a read lease of ours. */
+  readonly outlastsLeases?: boolean;
   /** A change to WFBitMapS or WFBitMapT is to be agreed (7.1). */
   readonly bitmapClusterWide?: boolean;
 }

@@ -19,6 +19,7 @@ import { type Connection, type Device, type Resource } from '../model/objects';
 import { type SectorRange } from '../model/sector-range';
 import { nodesIn, nodesWhere } from '../node-mask';
 import { dueResyncs } from '../reconcile/due-resyncs';
+import { unagreedVoters } from '../facts/voters';
 
 function hasDataOf(device: Device | undefined, uuid: bigint): boolean {
   const superblock = device?.backing?.superblock;
@@ -66,6 +67,7 @@ function volumeFacts(device: Device): VolumeFacts {
   const known = nodesIn(nodesWhere(slots, ({ flags }) => (flags & KNOWN_NODE) !== 0));
   const differingNodes = device.peerDevices.filter(differingBlocks).map(({ peerNodeId }) => peerNodeId);
   const badBlocks = (device.backing?.bad.ranges() ?? []).map(inBytes);
+  const pendingVoters = unagreedVoters(device);
   const { badRead } = device.io;
   const sectorSizes = device.backing === undefined ? [] : otherSectorSizes(device);
   return {
@@ -73,6 +75,7 @@ function volumeFacts(device: Device): VolumeFacts {
     ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
     bitmapUuids: [...new Set(slots.map(({ bitmapUuid }) => bitmapUuid))].filter(Boolean).map(toHex64),
     unconfiguredNodes: known.filter((node) => node !== resource.nodeId && !resource.connectionTo(node)),
+    ...(pendingVoters.length > 0 && { pendingVoters }),
     isResyncDue: dueResyncs(device).some(
       ({ kind }) => kind === 'bits-as-source' || kind === 'bits-as-target',
     ),

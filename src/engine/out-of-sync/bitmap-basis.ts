@@ -6,7 +6,7 @@
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type Basis, basisTag, isSameBasis } from '../../metadata/bitmap-basis';
 import { type Superblock09 } from '../../metadata/superblock-09';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { isKnownDisk } from '../facts/data-trust';
 import { isOlder, type Lineage, relationTo } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
@@ -46,7 +46,7 @@ const areCompared = (disk: DiskState, { repl, pdsk }: PeerDevice['now']): boolea
 
 /** A kernel peer gets no basis: it sets all bits itself where the bitmap UUID does not match. */
 function takeReport({ device, peerNodeId }: PeerDevice, { currentUuid, flags }: PeerUuids): void {
-  if ((flags & OWN_UUID_FLAGS) === 0n) setBasis(device, peerNodeId, undefined);
+  if ((flags & UUID_FLAG.FROM_UDRBD) === 0n) setBasis(device, peerNodeId, undefined);
   else setBasis(device, peerNodeId, namesItsSource(flags) ? presentBasis(device) : currentUuid);
 }
 const namesItsSource = (flags: bigint): boolean => (flags & UUID_FLAG.SYNC_TARGET) !== 0n;

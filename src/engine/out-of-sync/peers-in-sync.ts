@@ -1,6 +1,6 @@
 /** P_PEERS_IN_SYNC: telling nodes which areas are the same everywhere (wire-protocol.md 10.6). */
 import { DiskState, ReplicationState } from '../../control/contract/states';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
 import { currentUuidOf } from '../facts/data-trust';
 import { actsAsEstablished, isConnected, isSync, peerSays } from '../facts/derived';
@@ -44,7 +44,7 @@ const isElsewhere = (peerDevice: PeerDevice): boolean =>
 /** A kernel module clears its bits when the UUIDs are equal. A disk also drops them silently when its initial sync is skipped. */
 const keepsBitsForUs = (peerDevice: PeerDevice): boolean =>
   takesUsForDifferent(peerDevice) &&
-  peerSays(peerDevice, OWN_UUID_FLAGS) &&
+  peerSays(peerDevice, UUID_FLAG.FROM_UDRBD) &&
   !peerSays(peerDevice, UUID_FLAG.INCONSISTENT | UUID_FLAG.SKIP_INITIAL_SYNC);
 
 /**
@@ -135,7 +135,7 @@ function announceExtent(about: PeerDevice, sector: number, sectors: number): voi
   const others = comparableOthers(about).filter((peer) => inSync.includes(peer));
   // A kernel module would also clear the bits of writes that are newer than the report.
   const told = [about, ...others].filter(
-    (peer) => isConnected(peer.connection) && (!isBusy || peerSays(peer, OWN_UUID_FLAGS)),
+    (peer) => isConnected(peer.connection) && (!isBusy || peerSays(peer, UUID_FLAG.FROM_UDRBD)),
   );
   const parted = inSync.filter((peer) => hasParted(peer, about));
   const mask = nodesOf([about, ...others, ...parted]);

@@ -14,12 +14,15 @@ import { hasUnstoredUuid, syncMetadata } from '../model/meta-data';
 import { type Resource } from '../model/objects';
 import { whenAll } from '../when-all';
 import { storeVote } from '../uuid/store-vote';
+import { followMembership } from '../uuid/change-membership';
+import { followServedSize } from '../size/persist-size';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {
   const { resource } = change;
   needUuidForAbsentDisks(resource);
   updateExposedUuids(change);
+  resource.devices.forEach(followServedSize);
   resource.devices.forEach(storeVote);
   for (const link of change.links)
     if (goes(link, 'cstate', ConnectionState.Connecting, ConnectionState.Connected))
@@ -29,6 +32,7 @@ export function afterCommit(change: StateChange): void {
   afterDeferred(resource, () => resource.host.notices.stateChanged(change));
   afterDeferred(resource, () => awaitStoredUuids(resource));
   afterDeferred(resource, () => runDeferred(change));
+  resource.devices.forEach(followMembership);
   wakeStateWaiters(resource);
 }
 

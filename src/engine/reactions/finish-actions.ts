@@ -19,7 +19,7 @@ import { hex16, logLine } from '../model/object-log';
 import { type DeviceChange, type StateChange } from '../model/state-change';
 import { flushPeerAck, startNewEpoch } from '../send/transfer-log';
 import { setExposedUuid } from '../state/exposed-uuid';
-import { reviewNewDisk, reviewRestoredQuorum } from '../state/members';
+import { reviewRestoredQuorum } from '../state/members';
 import { noteNeededUuids } from '../state/need-new-uuid';
 import { askCluster } from '../twopc/ask-cluster';
 import { noteLastWrites } from '../uuid/last-writes';
@@ -58,7 +58,6 @@ export function finishChange(change: StateChange): void {
 function finishDevice(node: DeviceChange): void {
   const { device } = node;
   reviewRestoredQuorum(node);
-  reviewNewDisk(node);
   if (goesTo(node, 'disk', DiskState.Diskless)) dropBitmapSlots(device);
   if (hasAttached(node) && device.backing)
     logLine(device, 'info', `attached to current UUID: ${hex16(currentUuidOf(device))}`);

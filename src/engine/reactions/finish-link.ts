@@ -15,6 +15,7 @@ import { hasNode, type NodeMask, nodesOf } from '../node-mask';
 import { askAboutLostPeer } from '../twopc/ask-cluster';
 import { endSession } from '../twopc/exchange';
 import { keepVoteForLostPeer } from '../twopc/keep-votes';
+import { endGrantedLease } from '../state/leases';
 
 export const peersOf = (change: StateChange, link: LinkChange): PeerDeviceChange[] =>
   change.devices.flatMap((node) =>
@@ -37,6 +38,7 @@ export function finishLink(change: StateChange, link: LinkChange): void {
     resource.host.actions.endAttempt(connection);
   if (connectionLost) {
     connection.leftInOrder = !byAccident;
+    if (to === ConnectionState.TearDown && connection.link.expectsEnd) endGrantedLease(connection);
     keepVoteForLostPeer(connection);
     endSession(connection);
     noteFormerConnection(connection, link.old.peerRole);

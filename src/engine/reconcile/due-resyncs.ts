@@ -3,7 +3,7 @@
  * history does not matter. Peers offer a resync when they become stable (engine.md 5.11), but only once, and never with equal UUIDs.
  */
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
+import { UUID_FLAG } from '../../wire/uuids110';
 import {
   awaitsLastWrites,
   currentUuidOf,
@@ -74,7 +74,7 @@ export const dueResyncs = (device: Device): DueResync[] => [
 
 /** The peer has not reported its side of our resync. Only for udrbd under protocol C: otherwise its P_STATE may be late, or never sent. */
 function isOneSided(peer: PeerDevice): boolean {
-  if (peer.connection.options.protocol !== 'C' || !peerSays(peer, OWN_UUID_FLAGS)) return false;
+  if (peer.connection.options.protocol !== 'C' || !peerSays(peer, UUID_FLAG.FROM_UDRBD)) return false;
   const { lastReplState, peerBitmap } = peer.session;
   const isIdle = actsAsEstablished(lastReplState);
   // The source of an earlier resync need not have reported its end.

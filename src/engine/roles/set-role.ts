@@ -27,6 +27,7 @@ import { createUuidBeforeLeaving } from '../uuid/create-needed-uuid';
 import { newCurrentUuid } from '../uuid/new-current-uuid';
 import { whenAll } from '../when-all';
 import { fenceAll, type IsFenced } from './fencing';
+import { forceConfiguredVoters } from '../uuid/change-membership';
 
 export interface RoleOptions {
   readonly force: boolean;
@@ -91,6 +92,7 @@ class RoleChange {
       options: { tag: options.tag, verbose: this.tries >= 3, fsIgnOpeners: remedies.has('ignore-openers') },
       volume: NO_VOLUME,
       edit: (_, outcome) => this.edit(outcome),
+      outlastsLeases: promotes && !options.force,
       whyNoQuorum: ({ reachable }) =>
         promotes && !options.force ? whyNoPromotionOnPeers(resource, reachable) : undefined,
       word: () =>
@@ -135,6 +137,7 @@ class RoleChange {
     if (remedy === undefined || this.remedies.has(remedy)) return this.done(code, infoTexts);
     this.remedies.add(remedy);
     if (remedy === 'fence') return this.fence();
+    if (remedy === 'outdate-peers') this.resource.devices.forEach(forceConfiguredVoters);
     if (remedy === 'ignore-openers') logLine(this.resource, 'info', 'forced demotion');
     if (remedy !== 'wait-for-primary') return this.attempt();
     this.tries = 0;

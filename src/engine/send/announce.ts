@@ -5,7 +5,7 @@ import { DeviceFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { packState, stateToWire } from '../../wire/state-word';
-import { OWN_UUID_FLAGS, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
+import { agreedFlags, packUuidLists, UUID_FLAG, UUID_NOT_IN_SYNC } from '../../wire/uuids110';
 import { type BackingDevice } from '../disk/backing-device';
 import { hasNewerUuidThan, isInDoubt, isStale, isTakenForUpToDate } from '../facts/data-trust';
 import {
@@ -33,6 +33,7 @@ import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 import { peerDeviceOptions } from '../options';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
+import { sendVoters } from './tell-voters';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -103,14 +104,13 @@ export function sizesPacket(peerDevice: PeerDevice, ddsFlags: number): PacketOf<
 /** The UUID flags that follow from our state, plus `extra`, which says why this packet is sent (engine.md 4.10). */
 export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extra: bigint): bigint {
   const { device, connection } = peerDevice;
-  let flags = extra | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES | UUID_FLAG.KNOWS_BAD_BLOCKS;
+  let flags = extra;
   const metaFlags = device.backing?.superblock.flags ?? 0;
   if (connection.discardMyData) flags |= UUID_FLAG.DISCARD_MY_DATA;
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;
   if (device.crashedPrimary && device.keptAllWrites) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;
   if (peerDevice.inHandshake) flags |= UUID_FLAG.KEEPS_BITS;
-  if (device.lostQuorumToNewDisk) flags |= UUID_FLAG.HAD_QUORUM;
   if (peerDevice.inHandshake && predecessorOfUnused(device) !== undefined) flags |= UUID_FLAG.UNUSED_CURRENT;
   const inDoubt = device.now.disk <= DiskState.Negotiating && isInDoubt(committedDevice(device), 'old');
   if ((metaFlags & DeviceFlag.CONSISTENT) === 0 || inDoubt) flags |= UUID_FLAG.INCONSISTENT;
@@ -126,7 +126,7 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   if (unsent || (device.primaryLostQuorum && !kept)) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (syncTarget) flags |= UUID_FLAG.SYNC_TARGET;
   if (isStable(committedState(device.resource), committedDevice(device), 'old')) flags |= UUID_FLAG.STABLE;
-  return flags;
+  return agreedFlags(flags, connection.hasExtensions);
 }
 
 /** One of the two disks has blocks that the other lacks, whatever their UUIDs say. */
@@ -139,12 +139,9 @@ const hasUnsharedBlocks = (peerDevice: PeerDevice): boolean =>
 
 /**
  * Under quorum a udrbd Primary compares the copies that it reads from disks with bits between them, until told that the bits are gone.
- * Without a disk it sends no flags that would tell it from a kernel module.
  */
 const comparesReads = (peer: PeerDevice): boolean =>
-  peer.connection.now.peerRole === Role.Primary &&
-  peer.resource.usesQuorum &&
-  (peer.now.pdsk === DiskState.Diskless || peerSays(peer, OWN_UUID_FLAGS));
+  peer.connection.now.peerRole === Role.Primary && peer.resource.usesQuorum && peer.connection.hasExtensions;
 
 /**
  * A third node that has our current UUID, but blocks that are yet to be resynced to it or from it. Other peers would read "no bitmap UUID"
@@ -171,7 +168,7 @@ function mayDiffer(device: Device, node: number, slot: number): boolean {
   if (slotBits(device, slot) > 0) return true;
   const peer = device.peerDeviceOf(node);
   if (peer?.data.tookOtherData !== true || peer.now.repl < ReplicationState.Established) return false;
-  return peerSays(peer, OWN_UUID_FLAGS) && (peer.peerBits > 0 || isStale(peer.now.pdsk));
+  return peerSays(peer, UUID_FLAG.FROM_UDRBD) && (peer.peerBits > 0 || isStale(peer.now.pdsk));
 }
 
 /**
@@ -234,7 +231,7 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
     volume: device.vnr,
     current: uuid,
     dirtyBits,
-    flags,
+    flags: flags & ~UUID_FLAG.FROM_UDRBD,
     nodeMask: stable ? (weak ?? NO_NODES) : authoritative,
     ...packUuidLists({ bitmap, history: superblock.historyUuids }),
   });
@@ -313,6 +310,7 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
     peerDevice.session.peerReplicationNext = enable === 1;
     connection.link.sendData({ type: 'P_ENABLE_REPLICATION_NEXT', volume: device.vnr, enable });
   }
+  sendVoters(peerDevice);
   sendSizes(peerDevice, 0);
   sendUuids(peerDevice, 0n, resource.isPrimary ? weakNodes(committedDevice(device), 'old') : undefined);
   sendState(peerDevice);

@@ -8,6 +8,8 @@ import { type StreamLevel } from '../model/peer-link';
 import { wakeStateWaiters } from '../model/waiters';
 import { setState } from '../state/transaction';
 import { whenAll } from '../when-all';
+import { stagedState } from '../model/session';
+import { grantLease } from '../state/leases';
 
 /** Milliseconds. */
 const pingInterval = (connection: Connection): number => connection.options.pingInt * 1000;
@@ -39,6 +41,12 @@ export function probePeer(connection: Connection): void {
 }
 
 export function onPing(connection: Connection): void {
+  // The peer counts on the answer only while it is Connected, which it may be a moment before us.
+  if (
+    connection.now.cstate === ConnectionState.Connected ||
+    connection.peerDevices.some(({ session }) => stagedState(session))
+  )
+    grantLease(connection);
   connection.link.sendControl({ type: 'P_PING_ACK', volume: NO_VOLUME });
 }
 export function onPingAck(connection: Connection): void {

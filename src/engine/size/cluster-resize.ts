@@ -74,6 +74,8 @@ export function adoptAgreedSize(
   const resync = (agreed.ddsFlags & (DDS.NO_RESYNC | DDS.IN_TURNS)) !== DDS.NO_RESYNC;
   const hasNewStorage = grown && resync;
   changeOptionsOfDisk(device, { size: agreed.userSize });
+  // The peers shrink too, and do not report that.
+  for (const { sizes } of device.peerDevices) sizes.cSize = Math.min(sizes.cSize, agreed.size);
   if (agreed.size === device.size) return false;
   backing?.resizeBitmap(agreed.size, hasNewStorage);
   setSize(device, agreed.size);

@@ -1,5 +1,5 @@
 /** The size of a device, and the effective size in the meta-data (engine.md 9.9). Sizes in sectors. */
-import { sizeText } from '../facts/device-size';
+import { servedSize, sizeText } from '../facts/device-size';
 import { logLine } from '../model/object-log';
 import { type Device } from '../model/objects';
 
@@ -32,4 +32,19 @@ export function setSize(device: Device, size: number): boolean {
   device.size = size;
   logLine(device, 'info', `size = ${sizeText(size)}`);
   return true;
+}
+
+/** Sets a size other than the present one; blocks that a disk gains are set out of sync. */
+export function resizeDevice(device: Device, size: number): void {
+  const { host } = device.resource;
+  device.backing?.resizeBitmap(size, size > device.size);
+  setSize(device, size);
+  host.deviceResized(device);
+  host.notices.deviceChanged(device);
+}
+
+/** Part of every commit. A diskless node ignores the growth of a disk that is not UpToDate, and catches up here once it is. */
+export function followServedSize(device: Device): void {
+  const size = servedSize(device);
+  if (device.backing === undefined && size > device.size) resizeDevice(device, size);
 }

@@ -5,6 +5,7 @@ import { isSync, isSyncTarget, shouldReplicate } from '../facts/derived';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { servedSize } from '../facts/device-size';
 
 type Invariant<T> = readonly [text: string, holds: (subject: T) => boolean];
 
@@ -34,6 +35,12 @@ const ofDevices: readonly Invariant<DeviceChange>[] = [
         return (flags & (DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE)) === 0;
       return disk !== DiskState.Outdated || (flags & DeviceFlag.WAS_UP_TO_DATE) === 0;
     },
+  ],
+  [
+    'no Primary is smaller than the volume',
+    // A disk follows each report at once, and may know better than a report that the peer has not renewed.
+    ({ device }) =>
+      !device.resource.isPrimary || device.backing !== undefined || device.size >= servedSize(device),
   ],
   [
     'without quorum I/O waits or fails',

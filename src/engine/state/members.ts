@@ -2,11 +2,11 @@
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
-import { goesFrom, goesTo } from '../facts/transitions';
+import { goesTo } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { markDirty, persistForQuorum } from '../model/meta-data';
-import { type Device, ownNode, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
-import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { type Device, ownNode, type PeerDevice, type Resource } from '../model/objects';
+import { type DeviceChange, type StateChange } from '../model/state-change';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 
 export function noteLeftDisks(resource: Resource, nodes: NodeMask, areLeft: boolean): void {
@@ -83,24 +83,6 @@ export function reviewRestoredQuorum(node: DeviceChange): void {
   if (isVoid && node.old.disk >= DiskState.Negotiating) device.restoreQuorum = false;
   // Once the device has quorum by itself, the quorum stored before the reboot no longer matters.
   if (node.new.quorum && node.new.disk >= DiskState.Negotiating) device.restoreQuorum = false;
-}
-
-/** Part of every commit. */
-export function reviewNewDisk({ device, old, new: now, peers }: DeviceChange): void {
-  const isAdded = ({ link, peerDevice }: PeerDeviceChange): boolean =>
-    wantsBitmap(peerDevice) && goesFrom(link, 'cstate', ConnectionState.StandAlone);
-  if (now.haveQuorum || now.disk !== old.disk || peers.some((peer) => peer.new.pdsk !== peer.old.pdsk))
-    device.lostQuorumToNewDisk = false;
-  else if (old.haveQuorum && peers.some(isAdded)) device.lostQuorumToNewDisk = true;
-}
-/** A neighbour connects to another node, which may give a new disk its first vote. A diskless neighbour without quorum cannot. */
-export function noteNeighbourConnect({ devices }: Resource, ends: readonly number[]): void {
-  const isHarmless = (peer: PeerDevice): boolean =>
-    ends.includes(peer.peerNodeId) &&
-    peer.now.pdsk === DiskState.Diskless &&
-    !wantsBitmap(peer) &&
-    !peer.session.peerQuorate;
-  for (const device of devices) device.lostQuorumToNewDisk &&= device.peerDevices.some(isHarmless);
 }
 
 /** Called when the node gets a bitmap UUID. Unless it is a member, it cannot meet any of our partition unnoticed from now on. */

@@ -170,11 +170,12 @@ export function distrustPeerDisk(
  */
 export function distrustOlderPeer(node: OpenDeviceChange, peer: OpenPeerDeviceChange): void {
   const { isPrimary } = node.device.resource;
-  if (isPrimary || !reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
+  if (!reliesOnPeer(node, peer) || peer.new.pdsk !== DiskState.UpToDate) return;
   const { peerUuid, peerNodeId } = peer.peerDevice;
   // Without an older bitmap UUID for the peer, its report of the same new UUID may just be on its way.
   const isLeftBy = ({ new: { pdsk }, peerDevice: other }: OpenPeerDeviceChange): boolean =>
     pdsk === DiskState.UpToDate &&
+    (!isPrimary || reportsUuid(other, node.device.exposedUuid)) &&
     hasNewerUuidThan(other, peerUuid) &&
     isOlder(reportedBitmapUuid(other.uuids, peerNodeId), other.peerUuid);
   if (peerUuid !== 0n && node.peers.some(isLeftBy)) peer.new.pdsk = DiskState.Outdated;

@@ -1,4 +1,5 @@
 /** The empty two-phase commit, which finds out which nodes are reachable and whether a Primary writes without us (engine.md 6.4). */
+import { isSuccess } from '../../control/contract/codes';
 import { ConnectionState, DiskState } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { isStale } from '../facts/data-trust';
@@ -15,11 +16,11 @@ import { becomeUpToDate } from './remote-edit';
 
 export function askCluster(
   resource: Resource,
-  kind: 'lost-peer' | 'primary-resume',
-  onEnd?: () => void,
+  kind: 'lost-peer' | 'voters' | 'primary-resume',
+  onEnd?: (isAgreed: boolean) => void,
 ): void {
   const change: ClusterChange = {
-    kind: kind === 'lost-peer' ? 'empty' : 'primary-resume',
+    kind: kind === 'primary-resume' ? kind : 'empty',
     options: { tag: kind, forceRecalc: resource.usesQuorum },
     volume: NO_VOLUME,
     edit: (phase, outcome) => {
@@ -28,11 +29,11 @@ export function askCluster(
     },
     word: () => EMPTY_CHANGE,
   };
-  changeClusterWide(resource, change, () => {
+  changeClusterWide(resource, change, (code) => {
     // Sanitize decides whether data are accessible: the disk that came back may have been lost again.
     const options = { tag: 'primary-resumed', hard: true, forceRecalc: true };
     if (kind === 'primary-resume') setState(resource, { awaitsOutdating: false }, options);
-    onEnd?.();
+    onEnd?.(isSuccess(code));
     refreshDerivedState(resource, kind);
     wakeStateWaiters(resource);
   });

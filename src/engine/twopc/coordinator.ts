@@ -37,6 +37,7 @@ import { overtakesLossOfQuorum } from './quorum-in-reply';
 import { cannotBeOutdated, outdatesFirst, restoreUpToDate, storesOutdated } from './store-outdated';
 import { isConnected } from '../facts/derived';
 import { sendState } from '../send/announce';
+import { untilLeasesEnd, whenLeasesEnd } from '../state/leases';
 
 /** Queues a requested change; `done` is called when it was made, refused or found impossible. */
 export function changeClusterWide(resource: Resource, change: ClusterChange, done: ChangeDone): void {
@@ -98,6 +99,7 @@ class Coordinator implements LocalTransaction {
       // The disk has failed while the request waited, and without any disk nothing would limit the size.
       return this.finish(ErrorCode.NoDisk);
     }
+    if (change.outlastsLeases === true && untilLeasesEnd(resource) > 0) return this.waitForLeases();
     if (twopc.remote !== undefined) return this.waitForRemote();
     if (change.resize === undefined) devices.forEach(host.actions.storeVote);
     const isStoring = devices.some(({ vote }) => vote.isStoring);
@@ -107,6 +109,14 @@ class Coordinator implements LocalTransaction {
   }
 
   // --- preparing
+
+  /** Other changes go first meanwhile, above all the connect of the lost node. */
+  private waitForLeases(): void {
+    const { resource } = this;
+    resource.twopc.local = undefined;
+    whenLeasesEnd(resource, undefined, () => changeClusterWide(resource, this.change, this.done));
+    startNext(resource);
+  }
 
   private waitForRemote(): void {
     const { resource, change } = this;

@@ -33,7 +33,7 @@ import {
 } from '../model/twopc-state';
 import { complement, hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 import { requestPing } from '../send/keep-alive';
-import { countAsVoter, noteNeighbourConnect } from '../state/members';
+import { countAsVoter } from '../state/members';
 import { afterDeferred, changeState } from '../state/transaction';
 import { whenAll } from '../when-all';
 import { addOwnPrimary } from './check-primaries';
@@ -47,6 +47,7 @@ import { isFarPromotion, validate } from './remote-vote';
 import { askAboutPromotion, confirmOutdated } from './ask-cluster';
 import { assumeOutdated, hasNoDiskToOutdate, restoreUpToDate, storesOutdated } from './store-outdated';
 import { sendSizes } from '../send/announce';
+import { untilLeasesEnd, whenLeasesEnd } from '../state/leases';
 
 const REPLY_OF: Record<Vote, ReplyType | undefined> = {
   pending: undefined,
@@ -291,6 +292,8 @@ export function answerIfReady(remote: RemoteTransaction): void {
   if (remote.answered !== undefined || !remote.ready) return;
   const { resource, packet, affected, votes } = remote;
   const again = (): void => void (resource.twopc.remote === remote && answerIfReady(remote));
+  if (remote.verdict === 'P_TWOPC_YES' && isFarPromotion(remote) && untilLeasesEnd(resource) > 0)
+    return whenLeasesEnd(resource, undefined, again);
   if (remote.verdict === 'P_TWOPC_YES' && affected !== undefined) {
     if (storesOutdated(resource, packet, 'peerDisk', again)) return;
     if (hasNoDiskToOutdate(resource, packet)) refuseToOutdate(remote);
@@ -302,7 +305,7 @@ export function answerIfReady(remote: RemoteTransaction): void {
   if (remote.own === 'retry' && votes.size === 0) dropRemote(remote);
 }
 
-/** Also drops the connection: the kernel module and earlier releases would retry forever, and the disconnect then needs no vote. */
+/** Also drops the connection: the kernel module would retry forever, and the disconnect then needs no vote. */
 function refuseToOutdate(remote: RemoteTransaction): void {
   const { resource, affected } = remote;
   remote.own = 'retry';
@@ -324,7 +327,6 @@ function commit(remote: RemoteTransaction, packet: Verdict, from: Connection): v
   logLine(from, 'info', text);
   const reachable = commitReachableNodes(packet) ?? undefined;
   noteLeftOut(resource, reachable ?? NO_NODES);
-  noteConnect(remote);
   const agreed = { ...packet, areIncapable: (packet.flags & TWOPC_FLAG.PRI_INCAPABLE) !== 0 };
   const options = { ...remoteOptions(remote), prepared: true, twopc: true, reachable };
   const code = changeState(resource, options, () => editRemoteChange(remote, agreed));
@@ -352,14 +354,9 @@ function abort(remote: RemoteTransaction, packet: Verdict, from: Connection): vo
   endSession(joiningPeer(remote));
 }
 function noteMissedVerdict(remote: RemoteTransaction): void {
-  if (remote.answered !== 'P_TWOPC_YES') return;
-  noteConnect(remote);
-  if (!isFarPromotion(remote)) return;
+  if (remote.answered !== 'P_TWOPC_YES' || !isFarPromotion(remote)) return;
   remote.resource.twopc.missedPromotions++;
   askAboutPromotion(remote.resource);
-}
-function noteConnect({ resource, isConnect, packet }: RemoteTransaction): void {
-  if (isConnect) noteNeighbourConnect(resource, [packet.initiatorNodeId, packet.targetNodeId]);
 }
 function endRemote(remote: RemoteTransaction): void {
   remote.timer?.cancel();

@@ -3,7 +3,7 @@
  * tiebreaker, on a peer that is not UpToDate or on a peer's report has no such majority, and the lost peer may still be running. So it runs
  * a two-phase commit before it writes again.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { awaitsPrecedence } from '../facts/far-primaries';
 import { computeQuorum } from '../facts/quorum-view';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
@@ -11,6 +11,7 @@ import { committedDevice } from '../model/state-change';
 import { whenState } from '../model/waiters';
 import { hasNode } from '../node-mask';
 import { askCluster } from '../twopc/ask-cluster';
+import { whenLeasesEnd } from '../state/leases';
 
 const lacksMajority = (device: Device): boolean =>
   device.resource.usesQuorum &&
@@ -39,7 +40,8 @@ export function whenClusterHasAnswered(device: Device, done: () => void): void {
   const needsAnswer = (): boolean =>
     lacksMajority(device) || mayLeaveUpToDateDisk(device) || awaitsPrecedence(resource);
   const hasAnswered = (): boolean => !resource.twopc.asksAboutLostPeer || !needsAnswer();
-  whenState(resource, hasAnswered, done);
+  // A second Primary needs no promotion to write, so it waits out the lease of the other one here.
+  whenLeasesEnd(resource, Role.Primary, () => whenState(resource, hasAnswered, done));
 }
 
 /** Waits after the UUID was sent. Neither a commit nor a UUID for a diskless node gets an ack; a vote in the next commit proves both. */

@@ -1,6 +1,7 @@
 /** Creates the new current UUID that a device needs (model/new-uuid.ts). `done` is called afterwards, on success or failure. */
 import { DiskState } from '../../control/contract/states';
 import { currentUuidOf } from '../facts/data-trust';
+import { needsNewCurrentUuid } from '../facts/node-data';
 import { hasWritesInLog } from '../facts/unflushed-writes';
 import { sameUuid } from '../model/lineage';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
@@ -22,7 +23,11 @@ export function createNeededUuidAfterPing(device: Device, done: Done = nothing):
 
 /** Called for a request that waits for the new UUID. */
 export function askForNewUuid(device: Device): void {
-  if (!device.newUuid.isBeingCreated && !isAnyDiskAttaching(device)) createNeededUuidAfterPing(device);
+  if (device.newUuid.isBeingCreated || isAnyDiskAttaching(device)) return;
+  // The lost peer may be back by now. Under protocol A a write does not wait for the link without a reason.
+  const isAsynchronous = device.resource.connections.some(({ options }) => options.protocol === 'A');
+  if (isAsynchronous && !needsNewCurrentUuid(device)) createNeededUuid(device);
+  else createNeededUuidAfterPing(device);
 }
 
 /** Without a ping, where the absence of the peers is known. */

@@ -23,8 +23,11 @@ export function countFromDayZero(device: Device, slot: PeerSlot09): void {
   const { bitmapUuid = 0n, bitmapDagtag = 0n } = dayZero(device) ?? {};
   // `set-gi` may have given this entry a bitmap UUID, and none to the unused ones. The slot's bits cover that too.
   if (bitmapUuid === 0n && slot.bitmapIndex >= 0) return;
+  const former = slot.bitmapUuid;
   slot.bitmapUuid = bitmapUuid;
   slot.bitmapDagtag = bitmapDagtag;
+  // An absent node may have that UUID, and it may be recorded nowhere else.
+  pushHistory(device, former);
 }
 
 /** Turns a node's bitmap slot into an unused one, which holds all changes since day 0. */
@@ -33,9 +36,6 @@ export function freeSlot(device: Device, slot: PeerSlot09): void {
   if (other >= 0) copySlot(device, other, slot.bitmapIndex);
   else setSlot(device, slot.bitmapIndex);
   forgetBasis(device, superblockOf(device).peers.indexOf(slot));
-  const former = slot.bitmapUuid;
   slot.bitmapIndex = -1;
   countFromDayZero(device, slot);
-  // An absent node may have that UUID, and it may be recorded nowhere else.
-  pushHistory(device, former);
 }

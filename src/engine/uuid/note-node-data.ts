@@ -7,16 +7,15 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { hasOwnData, isDiskAbsent } from '../facts/node-data';
-import { mayHaveEndedResync } from '../facts/absent-disk';
 import { superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, type PeerDeviceState, wantsBitmap } from '../model/objects';
-import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
+import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { hasNode, nodesOf, NO_NODES, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
 import { takeBackVote } from './store-vote';
 import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
-import { getsBitsOnly, isPromotion, isSyncSource, shouldReplicate } from '../facts/derived';
+import { getsEstablished, getsWrites, isPromotion, isSyncSource, losesPrimary } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
 import { reportsUuid, sameUuid } from '../model/lineage';
 
@@ -29,15 +28,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
       device.known.mayBeOnCurrent =
         (device.known.mayBeOnCurrent & ~bit) |
         (peer.new.pdsk >= DiskState.Outdated ? caughtUpWith(peer.peerDevice) : NO_NODES);
-    if (
-      mayHaveEndedResync(peer) ||
-      isTargetLeftBehind(peer) ||
-      mayTakeSentUuid(change, peer) ||
-      mayWorkOnOurData(change, peer) ||
-      mayBeSyncedByOthers(change, peer) ||
-      mayEndResyncUnasked(change, peer)
-    )
-      device.known.mayBeOnCurrent |= bit;
+    if (mayShareOurUuid(change, node, peer)) device.known.mayBeOnCurrent |= bit;
     if (isLoweredAfterRefusal(change, peer)) needUuidWithout(peer.peerDevice);
     if (mayRecover(peer)) device.known.keepRefusing &= ~bit;
     noteUnstoredUuid(peer);
@@ -74,70 +65,25 @@ function caughtUpWith({ device, uuids, peerNodeId }: PeerDevice): NodeMask {
   return nodesOf(device.peerDevices.filter(hasCaughtUp));
 }
 
-/** A sync target may finish its resync, and take our current UUID, before it learns that we are Ahead. */
-const isTargetLeftBehind = ({ old, new: now }: PeerDeviceChange): boolean =>
-  old.pdsk === DiskState.Inconsistent &&
-  old.repl !== ReplicationState.Ahead &&
-  now.repl === ReplicationState.Ahead;
-
 /**
- * We stop writing to a peer that still has a bitmap UUID: it was UpToDate, or has ended a resync below that. Its report may be older than
- * our current UUID, which it has taken since.
+ * The one rule for nodes that miss the next write. We do not guess what such a node holds: it may have our current UUID if it has just
+ * stopped getting our writes, or if a third node may have given it that UUID, which is whenever a node begins to write or to get writes.
  */
-const mayTakeSentUuid = (change: StateChange, { peerDevice, old, new: now }: PeerDeviceChange): boolean =>
-  change.new.role === Role.Primary &&
-  (old.pdsk === DiskState.UpToDate ||
-    (shouldReplicate(old) && now.repl > ReplicationState.Off && now.pdsk > old.pdsk)) &&
-  now.pdsk !== DiskState.UpToDate &&
-  (peerDevice.slot?.bitmapUuid ?? 0n) !== 0n;
-
-/**
- * An absent Primary without data of its own may expose our current UUID, whatever its bitmap UUID says. If it was only frozen, it would
- * mistake another Primary's writes under that UUID for its own data, and keep writing.
- */
-function mayWorkOnOurData(
-  change: StateChange,
-  { peerDevice, link, old, new: now }: PeerDeviceChange,
-): boolean {
-  if (link.new.peerRole !== Role.Unknown) return false;
-  const { bitmapUuid = 0n, flags = 0 } = peerDevice.slot ?? {};
-  if (link.old.peerRole === Role.Primary) return old.pdsk < DiskState.UpToDate && bitmapUuid !== 0n;
-  // A bitmap UUID of 0 on our own disk already says that the node may have our UUID.
-  if (bitmapUuid === 0n && hasOwnData(peerDevice.device)) return false;
-  // On promotion, any absent node may have been the previous Primary without our seeing it.
-  if (!isPromotion(change)) return false;
-  const { leftInOrder, lastPeerRole } = peerDevice.connection;
-  if (!change.resource.usesQuorum)
-    return !wantsBitmap(peerDevice) && !(leftInOrder && lastPeerRole === Role.Secondary);
-  return !wantsBitmap(peerDevice) || (now.pdsk === DiskState.DUnknown && (flags & PeerFlag.OUTDATED) === 0);
-}
-
-/**
- * A neighbour may be resyncing this absent peer without knowing of our promotion, and give it our current UUID without our next write. One
- * that returns with our UUID may have done so already, and missed the end of that resync.
- */
-function mayBeSyncedByOthers(change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean {
-  if (change.new.role !== Role.Primary || !isDiskAbsent(now) || !wantsBitmap(peerDevice)) return false;
-  const { device } = peerDevice;
-  const joining = change.links
-    .filter((link) => link.old.peerRole === Role.Unknown && link.new.peerRole !== Role.Unknown)
-    .flatMap(({ connection }) => device.peerDeviceOf(connection.peerNodeId) ?? []);
-  const mayBeSource = (other: PeerDevice): boolean =>
-    wantsBitmap(other) && reportsUuid(other, device.exposedUuid);
-  const seemsOlder = !hasOwnData(device) || peerDevice.slot?.bitmapUuid !== 0n;
-  if (seemsOlder && joining.some(mayBeSource)) return true;
+function mayShareOurUuid(change: StateChange, node: DeviceChange, peer: PeerDeviceChange): boolean {
+  const takesPart = (one: PeerDeviceChange, side: Side): boolean =>
+    getsWrites(one.peerDevice, one[side], node[side]) ||
+    (one[side].repl > ReplicationState.Off && !wantsBitmap(one.peerDevice));
+  // A bitmap UUID of 0 on our own disk says so already.
+  const isRecorded = hasOwnData(node.device) && peer.peerDevice.slot?.bitmapUuid === 0n;
+  if (isRecorded || takesPart(peer, 'new')) return false;
+  if (takesPart(peer, 'old') || losesPrimary(peer.link)) return true;
+  const hasThirdNode = node.peers.length > 1 || !wantsBitmap(peer.peerDevice);
   return (
-    (joining.length > 0 || change.old.role !== Role.Primary) &&
-    hasNode(change.resource.members | change.resource.reachedByOthers, peerDevice.peerNodeId)
+    change.new.role === Role.Primary &&
+    hasThirdNode &&
+    (isPromotion(change) || node.peers.some(getsEstablished))
   );
 }
-
-/** We are promoted while the peer gets no writes. A third node may have resynced it, with the report of that still on its way. */
-const mayEndResyncUnasked = (change: StateChange, { peerDevice, new: now }: PeerDeviceChange): boolean =>
-  isPromotion(change) &&
-  peerDevice.device.peerDevices.length > 1 &&
-  getsBitsOnly(now) &&
-  !shouldReplicate(now);
 
 /** A peer that was connected when the disk was last in use may have finished a resync that the meta-data do not record. */
 export function noteAttached(device: Device, superblock: Superblock09): void {

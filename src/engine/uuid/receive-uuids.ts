@@ -2,10 +2,10 @@
 import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
-import { actsAsEstablished, isStable, isSyncTarget, weakNodes } from '../facts/derived';
-import { servesData } from '../facts/node-data';
+import { actsAsEstablished, hasPrimaryPeer, isStable, isSyncTarget, weakNodes } from '../facts/derived';
+import { hasOwnData, servesData } from '../facts/node-data';
 import { establishedPeers, otherDiskfulPeers } from '../facts/peer-devices';
-import { crossedOurNewUuid, skippedUuids } from '../facts/unused-uuid';
+import { crossedOurNewUuid, precedesExposed, skippedUuids } from '../facts/unused-uuid';
 import { isAnnounced, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata, writeBitmap } from '../model/meta-data';
 import { logLine } from '../model/object-log';
@@ -13,7 +13,7 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { assumeNewCurrent, type PeerUuids } from '../model/peer-uuids';
 import { committedDevice, committedState } from '../model/state-change';
 import { wakeStateWaiters } from '../model/waiters';
-import { hasNode, type NodeMask, nodesIn } from '../node-mask';
+import { hasNode, NO_NODES, type NodeMask, nodesIn } from '../node-mask';
 import { noteReportedBasis } from '../out-of-sync/bitmap-basis';
 import { clearAllSlots } from '../out-of-sync/clear-bits';
 import { notePeersBits } from '../out-of-sync/peer-data';
@@ -71,7 +71,8 @@ export function receiveUuids(peerDevice: PeerDevice, received: PeerUuids): After
       for (const other of establishedPeers(device)) if (other !== peerDevice) sendUuids(other, 0n);
     }
     syncMetadata(device);
-  } else if (followsPeer(peerDevice)) {
+  }
+  if (followsPeer(peerDevice, received)) {
     updated = setExposedUuid(device, received.currentUuid);
     if (updated && has(UUID_FLAG.NEW_DATAGEN)) tellLeftBehind(peerDevice, received);
   }
@@ -150,9 +151,18 @@ function notePeerHasNoBits(peerDevice: PeerDevice): void {
   announceNeighbour(peerDevice);
 }
 
-/** A diskless Secondary follows the UUID of its UpToDate peers. */
-const followsPeer = (peer: PeerDevice): boolean =>
-  peer.resource.now.role === Role.Secondary && servesData(peer);
+/**
+ * A node without data of its own follows the UUID of its UpToDate peers. A Primary does so only beside another Primary, which has replaced
+ * the UUID that we expose: by keeping it, we would make the disks that miss that Primary's writes UpToDate again.
+ */
+function followsPeer(peer: PeerDevice, received: PeerUuids): boolean {
+  const { device, resource } = peer;
+  if (!servesData(peer)) return false;
+  if (!resource.isPrimary) return announcedBacking(device) === undefined;
+  const hasRival = hasPrimaryPeer(resource) || resource.now.farPrimaries !== NO_NODES;
+  const isLater = remembers(received, device.exposedUuid) && !precedesExposed(device, received.currentUuid);
+  return hasRival && !hasOwnData(device) && isLater;
+}
 
 /**
  * The Primary writes without nodes that we, being diskless, still reach. Our vote must not give them quorum later, so we send them the new

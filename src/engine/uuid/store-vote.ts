@@ -1,11 +1,13 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
-import { afterDeferred } from '../state/transaction';
+import { afterDeferred, refreshDerivedState } from '../state/transaction';
 import { currentUuidOf, ownDiskKnowsVote } from '../facts/data-trust';
 import { doubtsAbsence, holdsStaleVote, knowsVote, uuidToVoteFor } from '../facts/vote';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
+import { logLine } from '../model/object-log';
+import { dropForeignMembership, reviewMembership } from './change-membership';
 
 /** Writes, confirmations of a new current UUID and replies in two-phase commits wait until the vote is stored. */
 export function storeVote(device: Device): void {
@@ -16,6 +18,7 @@ export function storeVote(device: Device): void {
       if (holdsStaleVote(peer))
         resource.host.actions.failConnection(peer.connection, ConnectionState.NetworkFailure);
     });
+  dropForeignMembership(device);
   store(device, uuidToVoteFor(device));
 }
 
@@ -24,13 +27,21 @@ export function takeBackVote(device: Device, unused: bigint): void {
   if (sameUuid(device.vote.uuid, unused)) store(device, currentUuidOf(device));
 }
 
-function store(device: Device, uuid: bigint): void {
+const store = (device: Device, uuid: bigint): void => device.vote.set(uuid, doubtsAbsence(device));
+
+/** A node that cannot store its vote leaves the cluster, so that the others neither count it nor wait for it. */
+export function voteProgressed(device: Device): void {
   const { resource, vote } = device;
-  vote.set(uuid, doubtsAbsence(device), () => {
-    if (device.unregistered) return;
-    resource.host.actions.newCurrentUuidSettled(device);
-    if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);
-  });
+  const { actions } = resource.host;
+  if (vote.isFailing) {
+    logLine(device, 'error', 'The vote cannot be stored: this node stays disconnected until it can.');
+    for (const connection of resource.connections)
+      actions.failConnection(connection, ConnectionState.NetworkFailure);
+  }
+  refreshDerivedState(resource, 'vote');
+  reviewMembership(device);
+  actions.newCurrentUuidSettled(device);
+  if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);
 }
 
 /** Called when the peer has reported its UUIDs and its disk state. Our disk may resync it, and we may not hear of the end. */

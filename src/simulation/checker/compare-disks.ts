@@ -5,6 +5,7 @@ import { type DiskMedium } from '../world/disk-medium';
 import { replicas } from './health';
 import { describeLack, type Ledger, missingBy } from './ledger';
 import { sectorBytes } from './tagged-sectors';
+import { type Node } from '../cluster/node';
 
 type Report = (kind: 'lost-write' | 'disks-differ', text: string, where: string) => void;
 
@@ -35,15 +36,20 @@ function difference(
   return undefined;
 }
 
-export function compareDisks(cluster: Cluster, ledgers: readonly Ledger[], report: Report): void {
-  const disks = replicas(cluster);
+export function compareDisks(
+  cluster: Cluster,
+  ledgers: readonly Ledger[],
+  report: Report,
+  disks: readonly Node[] = replicas(cluster),
+): void {
   const [first] = disks;
   for (const node of disks) {
     const lacks = ledgers.flatMap((ledger) => ledger.lacksOn(node));
     if (lacks[0] !== undefined) {
       const text = `${node.letter} is UpToDate and lacks flushed write ${missingBy(lacks)[0]?.id}`;
       report('lost-write', text, describeLack(lacks[0]));
-    } else if (first !== undefined && first !== node)
+    }
+    if (first !== undefined && first !== node)
       for (const [volume, { medium }] of node.disks.entries()) {
         const other = first.disks[volume]?.medium;
         const length = Math.min(cluster.equalBelow, node.exports[volume]?.size ?? Infinity);

@@ -2,6 +2,7 @@
  * What has to be on stable storage whenever a write or a flush completes under protocol C (docs/architecture.md). Where that is broken,
  * some further faults lose the write, so the search does not have to hit upon them.
  */
+import { isByConfiguration, join, type Seat, seatOf } from '../../control/contract/membership';
 import { ConnectionState } from '../../control/contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
 import { hasPrimaryPeer } from '../../engine/facts/derived';
@@ -74,10 +75,26 @@ const lettersOf = (nodes: readonly ManagedNode[]): string => nodes.map(({ letter
 
 const withDisks = (nodes: readonly ManagedNode[]): ManagedNode[] =>
   nodes.filter(({ layout }) => !layout.diskless);
-/** Diskless nodes only break a tie between the disks. */
-function isMajority(some: readonly ManagedNode[], all: readonly ManagedNode[]): boolean {
-  const lead = 2 * withDisks(some).length - withDisks(all).length;
-  return lead === 0 ? 2 * some.length > all.length : lead > 0;
+
+/** By the memberships that these nodes have stored, which they tell each other when they meet; without one, by the first one's drbd.conf. */
+function isMajority(first: ManagedNode, some: readonly ManagedNode[], volume: number): boolean {
+  const { sets } = some
+    .map(({ machine }) => machine.votes.recall(resourceName, volume).membership)
+    .reduce(join);
+  return sets.every((set) => {
+    const seatOfNode = (node: ManagedNode): Seat => {
+      if (!isByConfiguration(set)) return seatOf(set, node.nodeId);
+      if (node !== first && !first.peers.includes(node)) return 'none';
+      return node.layout.diskless ? 'diskless' : 'disk';
+    };
+    const lead = (seat: Seat): number => {
+      const count = (nodes: readonly ManagedNode[]): number =>
+        nodes.filter((node) => seatOfNode(node) === seat).length;
+      return 2 * count(some) - count(first.cluster.nodes);
+    };
+    // Diskless nodes only break a tie between the disks.
+    return (lead('disk') || lead('diskless')) > 0;
+  });
 }
 
 /** `flushedVolume`: undefined while the write is not flushed, when no majority has to know of it. */
@@ -94,7 +111,7 @@ function takenForCurrent(
   if (flushedVolume === 0 && hasVotesAlready(behind.node))
     return 'could be promoted if the Primary failed now';
   const voters = blindVoters(primary, behind, disks, flushedVolume);
-  return voters.includes(behind.node) && isMajority(voters, membersOf(primary))
+  return voters.includes(behind.node) && isMajority(behind.node, voters, flushedVolume)
     ? `says UpToDate, and the majority ${lettersOf(voters)} knows no newer UUID`
     : undefined;
 }
@@ -105,7 +122,7 @@ function hasVotesAlready(node: ManagedNode): boolean {
   if (!node.diskIsUpToDate || node.isPrimary || device?.now.haveQuorum !== true) return false;
   if (device.resource.twopc.remoteActive || hasPrimaryPeer(device.resource)) return false;
   const neighbours = peers.filter((peer) => isConnected(node, peer) && isConnected(peer, node));
-  return isMajority([node, ...neighbours], membersOf(node));
+  return isMajority(node, [node, ...neighbours], 0);
 }
 
 export const isConnected = (one: ManagedNode, two: ManagedNode): boolean =>
@@ -146,7 +163,7 @@ export function storedTwoQuorums({ nodesWithDisks }: ManagedCluster): string | u
 function twoQuorums(primary: ManagedNode, disks: readonly Stored[], volume: number): string | undefined {
   if (primary.layout.resource.quorum !== 'majority') return undefined;
   const leftOutBy = ({ node, superblock }: Stored): Stored[] =>
-    (node.machine.votes.recall(resourceName, volume) & 1n) !== 0n
+    (node.machine.votes.recall(resourceName, volume).uuid & 1n) !== 0n
       ? []
       : disks.filter((other) => other.node !== node && hasNode(absentNodes(superblock), other.node.nodeId));
   for (const one of disks.filter(saysUpToDate)) {
@@ -158,7 +175,7 @@ function twoQuorums(primary: ManagedNode, disks: readonly Stored[], volume: numb
     for (const rival of others.filter(saysUpToDate)) {
       const votes = (node: ManagedNode): boolean =>
         node === rival.node ||
-        !knowsBetter(node, rival, disks, node.machine.votes.recall(resourceName, volume));
+        !knowsBetter(node, rival, disks, node.machine.votes.recall(resourceName, volume).uuid);
       const voters = others.map(({ node }) => node).filter(votes);
       const isEnough = disks.every((disk) => voters.includes(disk.node) || leftOutBy(rival).includes(disk));
       if (isEnough || 2 * voters.length > disks.length)
@@ -182,7 +199,7 @@ function blindVoters(
   volume: number,
 ): ManagedNode[] {
   const blind = membersOf(primary).filter((node) => {
-    const heard = node.machine.votes.recall(resourceName, volume);
+    const heard = node.machine.votes.recall(resourceName, volume).uuid;
     // A node's disk may fail, and then its stored vote decides alone.
     return !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
   });

@@ -41,6 +41,12 @@ export interface Layout {
   readonly luck?: number;
   /** Without it the application commits one write after the other. */
   readonly load?: Load;
+  /** The members change node by node: only in a healthy cluster, or whenever `udrbd apply --without` would do it. */
+  readonly changes?: { readonly when: 'healthy' | 'degraded'; readonly byInit: boolean };
+  /** With `changes`: indices of machines that are not in drbd.conf at first. */
+  readonly spares?: readonly number[];
+  /** As LINSTOR on thin pools: seven bitmap slots, and every new disk gets the UUID of day 0 by `set-gi`. */
+  readonly isThin?: boolean;
 }
 
 /** Bursts of requests, as in `load writers=4 flushes=0.1`. */

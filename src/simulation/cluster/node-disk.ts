@@ -2,7 +2,7 @@
 import { takeBases } from '../../metadata/bitmap-basis';
 import { bitmapBytePosition } from '../../metadata/bitmap-geometry';
 import { INDEX_INTERNAL } from '../../metadata/layout';
-import { type Superblock09 } from '../../metadata/superblock-09';
+import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import {
   applyActivityLog,
@@ -10,6 +10,7 @@ import {
   createMetadata,
   diskSizeFor,
   followLastKnownSize,
+  layoutFor,
   type MetadataPlace,
   readSuperblock,
 } from '../metadata-tool';
@@ -21,6 +22,8 @@ import { StoredMetaData } from './stored-meta-data';
 import { Violation } from './violation';
 
 type Found = Readonly<Superblock09> | { readonly defect: string };
+
+const DAY_ZERO_UUID = 0xda70_da70_da70_da70n;
 
 export class NodeDisk implements MetadataPlace {
   readonly index = INDEX_INTERNAL;
@@ -41,7 +44,8 @@ export class NodeDisk implements MetadataPlace {
   }
 
   private get maxPeers(): number {
-    return Math.max(1, this.node.cluster.layout.nodes.length - 1);
+    const { isThin, nodes } = this.node.cluster.layout;
+    return isThin === true ? 7 : Math.max(1, nodes.length - 1);
   }
 
   /** A new disk of so many bytes, after `create-md`. */
@@ -52,6 +56,16 @@ export class NodeDisk implements MetadataPlace {
     [this.faults, this.lastRead, this.formerSizes] = [machine.faults(this.path), undefined, []];
     this.stored = new StoredMetaData(this.medium, () => this.sizeOfMetadata);
     createMetadata(this, this.maxPeers);
+    if (cluster.layout.isThin === true) this.setDayZero(cluster.world.now() === 0);
+  }
+
+  /** Only the first disks of a resource are UpToDate. */
+  private setDayZero(isUpToDate: boolean): void {
+    const fresh = readSuperblock(this);
+    if ('defect' in fresh) throw new Violation(`meta-data of ${this.node.name}: ${fresh.defect}`);
+    const flags = fresh.flags | (isUpToDate ? DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE : 0);
+    const at = layoutFor(this.medium.size, this.index, fresh).superblockByte;
+    this.medium.writeNow(at, encodeSuperblock09({ ...fresh, currentUuid: DAY_ZERO_UUID, flags }));
   }
 
   get fails(): boolean {

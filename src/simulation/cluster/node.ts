@@ -51,7 +51,8 @@ export abstract class Node {
   constructor(
     readonly cluster: Cluster,
     readonly index: number,
-    readonly layout: NodeLayout,
+    /** Replaced when the node gets another drbd.conf. */
+    public layout: NodeLayout,
     readonly name = `node${index}`,
   ) {
     this.nodeId = layout.nodeId;

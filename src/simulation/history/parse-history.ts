@@ -81,6 +81,13 @@ function loadOf(words: readonly string[]): Load {
 function managedSetting(line: string): Partial<Layout> | undefined {
   const [name, ...words] = line.split(' ');
   if (line === 'promise availability') return { promisesAvailability: true };
+  if (line === 'promise data') return { promisesAvailability: false };
+  if (line === 'thin') return { isThin: true };
+  if (name === 'spares') return { spares: words.map((word) => nodeIdOf(word)) };
+  if (/^changes (healthy|degraded)( init)?$/.test(line))
+    return {
+      changes: { when: words[0] === 'healthy' ? 'healthy' : 'degraded', byInit: words[1] === 'init' },
+    };
   if (line === 'no-take-over') return { awaitsPrimary: true };
   if (line === 'await-restarts') return { awaitsRestarts: true };
   if (/^(luck|volumes) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };

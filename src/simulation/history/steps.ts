@@ -116,6 +116,8 @@ const ofMachines = onHost({
   grow: ({ disk, layout }, args) => !layout.diskless && disk.grow(args.number(GROWTH)),
   mend: ({ disk }) => disk.mend(),
   'slow-votes': ({ machine }, args) => void (machine.votes.delay = args.number()),
+  'fail-votes': ({ machine }) => void (machine.votes.fails = true),
+  'mend-votes': ({ machine }) => void (machine.votes.fails = false),
   'slow-helpers': ({ machine }, args) => {
     const takes = args.number();
     machine.helperScript = () => ({ exitCode: 0, takes });
@@ -140,6 +142,13 @@ const ofLinks = onHost({
     for (const one of group)
       for (const two of args.cluster.nodes) if (!group.includes(two)) args.cluster.unplug(one, two);
   },
+  // The data stream stands still for a while, as after lost packets or behind a full buffer.
+  stall: (node, args) => {
+    const { lag } = node.linkTo(args.host());
+    const [before, milliseconds] = [Math.min(lag.data, 250), args.number()];
+    lag.data = milliseconds;
+    args.cluster.world.later(milliseconds, () => void (lag.data = before));
+  },
   lag: (node, args) => {
     const { lag } = node.linkTo(args.host());
     const milliseconds = args.number();
@@ -153,6 +162,7 @@ export const commonSteps = {
   ...ofMachines,
   ...ofLinks,
   wait: () => undefined,
+  'grow-all': ({ cluster }) => cluster.nodes.forEach(({ disk }) => disk.grow(GROWTH)),
   heal: (args) => {
     const { cluster } = args;
     const nodes = args.isAtEnd ? cluster.nodes : [args.host(), args.host()];

@@ -13,6 +13,7 @@ const FAULTS = ['kill', 'power-off', 'fail', 'pull', 'unplug', 'isolate', 'break
   'cut',
   'reset',
   'half-reset',
+  'fail-votes',
 );
 const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw', 'busy'].concat(
   'start-service',
@@ -20,6 +21,10 @@ const REPAIRS = ['mend-fencing', 'heal', 'mend', 'up', 'attach', 'add', 'thaw', 
   'connect',
   'resume-sync',
   'resume-io',
+  'mend-votes',
+  'readjust',
+  'end-migration',
+  'apply',
 );
 
 export const isFault = ({ verb }: Step): boolean => FAULTS.includes(verb);
@@ -40,6 +45,7 @@ const stepsFor = (
 /** As `udrbd apply` has it, all members are there: the vote of a blank disk would give quorum to one that is behind. */
 export const canBeAdded = ({ absence, cluster }: ManagedNode): boolean =>
   absence === 'removed' &&
+  cluster.files.wanted === undefined &&
   cluster.nodes.every(
     (node) =>
       node.pending === 0 &&
@@ -77,9 +83,13 @@ export function possibleRepairs(cluster: ManagedCluster, linkByLink = true): Ste
     ),
     ...stepsFor('resume-io', nodes, ({ awaitsResumeIo }) => awaitsResumeIo),
     ...stepsFor('add', nodes, canBeAdded),
+    ...stepsFor('mend-votes', nodes, ({ machine }) => machine.votes.fails),
+    ...stepsFor('readjust', nodes, ({ awaitsAdjust }) => awaitsAdjust),
+    ...stepsFor('end-migration', nodes, ({ isStandby }) => isStandby),
     ...(cluster.manager.isStopped ? [stepOf('start-service')] : []),
     ...(cluster.isIdle ? [stepOf('busy')] : []),
     ...(cluster.throttle === undefined ? [] : [stepOf('unthrottle')]),
+    ...stepsFor('apply', cluster.files.stale),
   ];
 }
 
@@ -101,7 +111,10 @@ export function possibleOperations(cluster: ManagedCluster): Step[] {
   const idle = cluster.nodes.filter((node) => node.isIdle && node.absence === undefined);
   const isHealthy = idle.length === cluster.nodes.length && cluster.isInSync;
   const canLeave = (node: ManagedNode): boolean =>
-    isHealthy && !node.isPrimary && node.peers.filter(({ layout }) => !layout.diskless).length > 1;
+    cluster.files.wanted === undefined &&
+    isHealthy &&
+    !node.isPrimary &&
+    node.peers.filter(({ layout }) => !layout.diskless).length > 1;
   const canDetach = (node: ManagedNode): boolean =>
     node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer));
   const verifiable = cluster.links.filter(

@@ -33,6 +33,7 @@ function sendWrite(kind: WriteKind, write: Write, opener: Opener, waiter: IoWait
 
 export class ManagedApplication implements Requests {
   isOpen = false;
+  isStarting = false;
   /** It got an I/O error, and does nothing more. */
   hasFailed = false;
   /** By volume. */
@@ -81,7 +82,9 @@ export class ManagedApplication implements Requests {
   // --- its life
 
   start(done: () => void): void {
+    this.isStarting = true;
     this.open(() => {
+      this.isStarting = false;
       [this.isOpen, this.hasFailed] = [this.openers.length > 0, false];
       if (this.isOpen) this.session = this.newSession(this.node.cluster.ledger.newSession());
       this.read('lost-write', () => this.work('step'));

@@ -22,6 +22,7 @@ import { statusHash } from './node-status';
 import { Promoter } from './promoter';
 import { DEVICE_BLOCKS, newLedger, UNTOUCHED_BLOCKS, volumeOf, type Write } from './write-ledger';
 import { brokenBy, brokenByRaising } from '../checker/stored-invariants';
+import { ConfigFiles } from './config-files';
 
 /** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
 const ASYNCHRONOUS_LAG = 10;
@@ -38,6 +39,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   readonly ledger = newLedger();
   readonly manager = new Promoter(this);
   readonly availability = new Availability(this);
+  readonly files = new ConfigFiles(this);
   readonly fenceAgent: FenceAgent;
   /** The first of each kind. */
   readonly findings: Finding[] = [];
@@ -77,7 +79,12 @@ export class ManagedCluster extends Cluster<ManagedNode> {
         disk.listener = (offset, length) => this.copies.diskWritten(node, volume, offset, length);
       for (const peer of node.peers) this.heal(node, peer);
     }
+    this.files.begin();
     this.world.observer = () => this.observe();
+  }
+
+  override get nodesWithDisks(): ManagedNode[] {
+    return super.nodesWithDisks.filter((node) => !this.files.isSpare(node));
   }
 
   protected override usualLag(from: Node, to: Node): number {
@@ -96,16 +103,10 @@ export class ManagedCluster extends Cluster<ManagedNode> {
         4 * this.patience,
         50,
       );
-    for (const node of nodes) node.start();
-    if (!until(() => disks.every((node) => node.diskState === DiskState.Inconsistent))) return false;
-    // The disks are empty: no initial sync is needed, if the source can tell all of them so.
-    if (disks.length > 1 && disks.every((node) => node === source || source.peers.includes(node)))
-      source.runAll(source.forAllVolumes([clearBitmapRequest]));
-    else {
-      const forced = [roleRequest('primary', true), roleRequest('secondary')];
-      const restore = resourceOptionsRequest({ quorum: 'off', ...source.layout.resource });
-      source.runAll([resourceOptionsRequest({ quorum: 'off' }), ...forced, restore]);
-    }
+    for (const node of nodes) if (!this.files.isSpare(node)) node.start();
+    const blank = layout.isThin === true ? DiskState.UpToDate : DiskState.Inconsistent;
+    if (!until(() => disks.every((node) => node.diskState === blank))) return false;
+    if (layout.isThin !== true) this.declareUpToDate(source);
     if (!until(() => disks.every((node) => node.diskIsUpToDate))) return false;
     this.world.run(100);
     this.manager.promote(first);
@@ -115,6 +116,18 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     this.findings.length = 0;
     this.manager.isOn = true;
     return true;
+  }
+
+  private declareUpToDate(source: ManagedNode): void {
+    const disks = this.nodesWithDisks;
+    // The disks are empty: no initial sync is needed, if the source can tell all of them so.
+    if (disks.length > 1 && disks.every((node) => node === source || source.peers.includes(node)))
+      source.runAll(source.forAllVolumes([clearBitmapRequest]));
+    else {
+      const forced = [roleRequest('primary', true), roleRequest('secondary')];
+      const restore = resourceOptionsRequest({ quorum: 'off', ...source.layout.resource });
+      source.runAll([resourceOptionsRequest({ quorum: 'off' }), ...forced, restore]);
+    }
   }
 
   work(): void {

@@ -27,6 +27,11 @@ export class ManagedNode extends Node {
   /** Its daemon, its disk or one of its links was gone, and the cluster has not been healthy since. */
   wasAway = false;
 
+  /** The operator has yet to run `adjust` here, which connects it again. */
+  awaitsAdjust = false;
+  /** Primary for a live migration, and without the application. */
+  isStandby = false;
+
   /** Its daemon was restarted and takes commands, and the application still waits. */
   resumption: Resumption | undefined;
 
@@ -62,6 +67,8 @@ export class ManagedNode extends Node {
   }
 
   override get peers(): readonly this[] {
+    const file = this.cluster.files.of(this);
+    if (file !== undefined) return super.peers.filter(({ index }) => file.has(index));
     return this.absence === 'removed' ? [] : super.peers.filter(({ absence }) => absence !== 'removed');
   }
 
@@ -71,12 +78,16 @@ export class ManagedNode extends Node {
   }
 
   /** As `drbdadm adjust` does. A disk that fails is left detached, and the node connects all the same. */
-  adjust(): void {
+  adjust(done?: () => void): void {
     const missing = this.peers.filter((peer) => this.viewOf(peer) === undefined);
     const newPeers = this.forAllVolumes(missing.flatMap((peer) => this.newPeer(peer)));
     const isLeft = (peer: Node): boolean =>
       this.standsAlone(peer) || this.viewOf(peer)?.cstate === ConnectionState.Disconnecting;
-    const connect = (): void => this.runAll(this.peers.filter(isLeft).map((peer) => connectRequest(peer)));
+    const connect = (): void =>
+      this.runAll(
+        this.peers.filter(isLeft).map((peer) => connectRequest(peer)),
+        done,
+      );
     this.runAll(newPeers, () => this.attach(connect));
   }
 
@@ -116,6 +127,7 @@ export class ManagedNode extends Node {
     this.application = new ManagedApplication(this);
     this.sharedMemory = new Map();
     this.resumption = undefined;
+    this.isStandby = false;
     this.cluster.observe();
   }
 

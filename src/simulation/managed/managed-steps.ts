@@ -20,6 +20,8 @@ import { canBeAdded, canReplaceDisk } from './choices';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { crash, reload } from './restart';
+import { memberSteps } from './member-steps';
+import { migrationSteps } from './migration-steps';
 
 /** The application is stopped first. What a refusal leaves half done is adjusted. */
 function down(node: ManagedNode): void {
@@ -116,6 +118,8 @@ const ifIdle = (operation: (node: ManagedNode) => void) => (node: ManagedNode) =
 
 export const managedSteps: Steps<ManagedCluster> = {
   ...commonSteps,
+  ...memberSteps,
+  ...migrationSteps,
   ...onHost<ManagedCluster>({
     reload: ifIdle(reload),
     crash,
@@ -135,6 +139,12 @@ export const managedSteps: Steps<ManagedCluster> = {
     },
     'del-peer': (node, args) =>
       node.canCrash && node.ask({ command: 'del-peer', ...toPeer(args.host()), force: false }),
+    'drop-peer': (node, args) => {
+      const peer = args.host();
+      if (!node.isIdle) return false;
+      node.awaitsAdjust = true;
+      return node.ask({ command: 'del-peer', ...toPeer(peer), force: false });
+    },
     'forget-peer': (node, args) =>
       node.isIdle && node.ask({ command: 'forget-peer', ...toPeer(args.host()) }),
     down: ifIdle(down),

@@ -1,4 +1,5 @@
 /** Plays steps on a managed cluster, and checks the promise whenever it has settled. */
+import { DiskState } from '../../control/contract/states';
 import { PACKETS } from '../../wire/packet-table';
 import { failureOf, Violation } from '../cluster/violation';
 import { type Counted, onlyLooks, type PacketPause, type Pause, type Step } from '../history/parse-history';
@@ -142,6 +143,23 @@ function nudge(cluster: ManagedCluster): boolean {
   return cluster.lastChange >= began;
 }
 
+/** In a cluster that needs an operator, the disks that a promotion would accept still have to hold every flushed write. */
+function compareServingDisks(cluster: ManagedCluster): void {
+  const serves = ({ device }: ManagedNode): boolean =>
+    device?.resource.devices.every((one) => one.now.haveQuorum && one.now.disk === DiskState.UpToDate) ===
+    true;
+  const disks = cluster.nodesWithDisks.filter(serves);
+  const isQuiet = !cluster.nodes.some(({ application }) => application.isWaiting || application.hasFailed);
+  const isEqual = (one: ManagedNode, two: ManagedNode): boolean =>
+    one === two ||
+    (isQuiet && one.seesInSync(two) && one.outOfSyncBits(two) === 0 && cluster.volumes.length === 1);
+  const groups = disks.every((one) => disks.every((two) => isEqual(one, two)))
+    ? [disks]
+    : disks.map((one) => [one]);
+  for (const group of groups)
+    compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text), group);
+}
+
 export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => void): void {
   runUntilQuiet(cluster, atPacket);
   // The first request to a disk that hangs may come only now.
@@ -155,7 +173,10 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
     nudge(cluster);
     runUntilQuiet(cluster);
   }
-  if (whatIsWrong() !== '') return cluster.report('needs-operator', whatIsWrong());
+  if (whatIsWrong() !== '') {
+    compareServingDisks(cluster);
+    return cluster.report('needs-operator', whatIsWrong());
+  }
   if (!isRepaired()) return;
   compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text));
   for (const node of cluster.nodes) node.needsFullSync = node.wasAway = false;
@@ -181,9 +202,17 @@ export function withCluster(
 /** Faults that are still in force end one after the other. */
 export function repairAll(cluster: ManagedCluster, isSettled: boolean): void {
   if (!isSettled) settle(cluster);
+  let applies = 3 * cluster.nodes.length;
   for (let left = 4 * cluster.nodes.length ** 2; left > 0; left--) {
     const [step] = possibleRepairs(cluster);
-    if (step !== undefined) playStep(cluster, step);
+    if (step?.verb === 'apply' && applies-- <= 0) {
+      compareServingDisks(cluster);
+      return cluster.report(
+        'needs-operator',
+        `drbd.conf cannot be applied on ${step.words.join()}: ${cluster.lastRefusal}`,
+      );
+    }
+    if (step !== undefined) playStep(cluster, step.verb === 'apply' ? { ...step, isOptional: true } : step);
   }
 }
 

@@ -28,6 +28,11 @@ export const waitsForPrimary = (node: ManagedNode): boolean =>
   node.cluster.layout.awaitsPrimary === true &&
   node.peers.some((peer) => peer.alive && peer.isPrimary && !node.isEstablished(peer));
 
+/** Where DRBD allows two Primaries, it is the manager that runs the application only once. */
+const runsElsewhere = ({ layout, peers }: ManagedNode): boolean =>
+  layout.connections.some(({ net }) => net['allow-two-primaries'] === true) &&
+  peers.some(({ alive, application }) => alive && (application.isOpen || application.isStarting));
+
 export class Promoter {
   /** False while an operator has taken over. */
   isOn = false;
@@ -61,6 +66,7 @@ export class Promoter {
   }
   private act(node: ManagedNode): void {
     const { application } = node;
+    if (node.isStandby) return;
     if (node.isPrimary || application.isOpen) {
       if (this.isStopped) this.cluster.availability.release(node);
       if (this.isStopped || application.hasFailed || node.isPrimary !== application.isOpen) this.demote(node);
@@ -90,8 +96,9 @@ export class Promoter {
   /** With auto-promote it only mounts. */
   promote(node: ManagedNode, force = false): void {
     const { availability } = this.cluster;
+    if (runsElsewhere(node)) return;
     const start = (): void => {
-      if (node.exports[0] === undefined) return;
+      if (node.exports[0] === undefined || runsElsewhere(node)) return;
       node.pending++;
       node.application.start(() => {
         node.pending--;

@@ -19,7 +19,7 @@ export function drawFault(node: ManagedNode, random: RandomStream, kind: string)
   if (kind === 'crash') return node.canCrash ? `crash ${letter}` : undefined;
   if (kind === 'isolate' && node.peers.length > 2 && random.chance(0.5))
     return `isolate ${letter} ${random.pick(node.peers).letter}`;
-  if (OF_HOSTS.includes(kind)) return `${kind} ${letter}`;
+  if (OF_HOSTS.includes(kind) || kind === 'fail-votes') return `${kind} ${letter}`;
   if (node.layout.diskless || node.hasBadDisk) return undefined;
   const volume = random.pick(cluster.volumes);
   const disk = volume === 0 ? letter : `${letter} volume ${volume}`;

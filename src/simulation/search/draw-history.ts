@@ -14,6 +14,7 @@ import { drawOperation, OPERATIONS } from './draw-operation';
 import { drawSettings } from './draw-settings';
 import { drawVictim, hasLastCopy } from './draw-victim';
 import { type Limits, type Move, patternsWithin, stepsOf } from './patterns';
+import { drawWorldStep, type World } from './worlds';
 
 /** Log lines after which a step may come at once. */
 const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compare', 'Preparing', 'Committing']
@@ -50,6 +51,9 @@ class Drawing {
   private readonly calm: number;
   private readonly order: 'oldest' | 'newest-data-last' | 'any';
   private due: string[] = [];
+  private worldStepsLeft = 6;
+  /** An `apply` may fail for as long as a fault lasts. */
+  private appliesLeft = 30;
 
   constructor(
     private readonly cluster: ManagedCluster,
@@ -57,6 +61,7 @@ class Drawing {
     private readonly lines: string[],
     private readonly left: { faults: number; operations: number },
     private readonly style: Style,
+    private readonly world: World | undefined,
   ) {
     const [link, disk] = [random.pick([0, 2, 10, 80]), random.pick([0, 2, 10, 100])];
     this.speeds =
@@ -67,7 +72,7 @@ class Drawing {
     this.order = random.pick(['oldest', 'newest-data-last', 'newest-data-last', 'any'] as const);
     const some = <T>(all: readonly T[]): T[] =>
       Array.from({ length: random.between(2, 4) }, () => random.pick(all));
-    this.faults = some(FAULTS);
+    this.faults = [...some(FAULTS), ...(world?.faults && random.chance(0.6) ? some(world.faults) : [])];
     this.operations = some(OPERATIONS);
     this.pauses = some(this.kindsOfPauses());
     if (style !== 'short-faults') return;
@@ -118,6 +123,8 @@ class Drawing {
 
   play(): void {
     const { random } = this;
+    if (this.world?.opening === undefined) this.worldStep(1);
+    else this.step(drawWorldStep(this.cluster, random, this.world.opening));
     const fitting = this.style === 'short-faults' ? [] : patternsWithin(this.left);
     const pattern =
       fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.45) && random.pick(fitting);
@@ -125,6 +132,23 @@ class Drawing {
       const follows = pattern && this.stepsLeft >= stepsOf(pattern) && this.repairs().length === 0;
       if (follows) this.follow(pattern);
       if (!(follows && this.repairs().length > 0) && !this.anyStep(pattern !== false)) return;
+    }
+  }
+
+  /** Often a few steps of the world in a row, and then some nodes get the newest drbd.conf, so that faults meet a change half done. */
+  private worldStep(probability: number): void {
+    const { cluster, random, world } = this;
+    if (world === undefined) return;
+    for (let chance = probability; this.worldStepsLeft > 0 && random.chance(chance); chance *= 0.6) {
+      const action = drawWorldStep(cluster, random, random.pick(world.verbs));
+      // A guest that writes at once would hide an old UUID behind a new one.
+      if (action?.startsWith('hand-over') === true && random.chance(0.6)) this.line('idle,');
+      if (this.step(action)) this.worldStepsLeft--;
+    }
+    while (this.appliesLeft > 0 && random.chance(0.7)) {
+      const ready = cluster.files.stale.filter((node) => node.isIdle || cluster.files.isSpare(node));
+      if (ready[0] === undefined) return;
+      this.repair(`apply ${(random.chance(0.5) ? ready[0] : random.pick(ready)).letter}`);
     }
   }
 
@@ -142,7 +166,7 @@ class Drawing {
   private repairs(): string[] {
     const possible = possibleRepairs(this.cluster)
       .map(printStep)
-      .filter((repair) => repair !== 'unthrottle');
+      .filter((repair) => repair !== 'unthrottle' && (this.appliesLeft > 0 || !repair.startsWith('apply ')));
     this.due = [...new Set([...this.due, ...possible])].filter((repair) => possible.includes(repair));
     return this.due;
   }
@@ -152,6 +176,7 @@ class Drawing {
     const { cluster, random, left, stepsLeft } = this;
     if (stepsLeft > 0 && random.chance(this.calm)) this.step(random.pick(['idle', 'idle', 'stop-service']));
     if (cluster.throttle !== undefined && random.chance(0.1)) this.throttle();
+    this.worldStep(0.3);
     const repairs = this.repairs();
     const hanging = cluster.nodes.find((node) => node.disk.medium.hanging && node.diskIsUpToDate);
     // What an operator does who does not wait for `disk-timeout`.
@@ -181,6 +206,7 @@ class Drawing {
 
   private follow(pattern: readonly Move[]): void {
     for (const move of pattern) {
+      this.worldStep(0.3);
       const [oldest] = this.repairs();
       const pause = this.pauseUntil(move.then);
       if (move.verbs.length > 0) this.strike(move, pause);
@@ -260,6 +286,7 @@ class Drawing {
   /** A repair makes that disk or link fast, so its speed is drawn again. */
   private repair(action: string, pause?: string): void {
     const [verb, ...letters] = action.split(' ');
+    if (verb === 'apply') this.appliesLeft--;
     const nodes = this.cluster.nodes.filter(({ letter }) => letters.includes(letter));
     if (verb !== 'heal' && verb !== 'mend') return void this.step(action, pause);
     this.line(`${action},`);
@@ -310,7 +337,7 @@ class Drawing {
 export function drawHistory(
   layout: readonly string[],
   seed: number,
-  limits: Limits & { readonly hasShortFaults?: boolean },
+  limits: Limits & { readonly hasShortFaults?: boolean; readonly world?: World | undefined },
   pattern?: readonly Move[],
 ): { readonly lines: readonly string[]; readonly findings: readonly Finding[]; readonly drawn: Limits } {
   const random = RandomStream.fromSeed(seed);
@@ -323,7 +350,7 @@ export function drawHistory(
   const left = { ...most };
   const { findings } = withCluster(managed, (cluster) => {
     const style = limits.hasShortFaults ? 'short-faults' : 'usual';
-    const drawing = new Drawing(cluster, random, lines, left, isPlain ? 'plain' : style);
+    const drawing = new Drawing(cluster, random, lines, left, isPlain ? 'plain' : style, limits.world);
     drawing.begin();
     if (pattern === undefined) drawing.play();
     else drawing.playOnly(pattern);

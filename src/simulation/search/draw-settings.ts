@@ -45,7 +45,7 @@ export function drawSettings(
     // After a take-over, no suspended Primary resumes.
     ...(random.split('manager').chance(0.25) ? ['no-take-over'] : []),
     // A second client is another route for two-phase commits.
-    ...(layout.includes('manager d') && random.split('clients').chance(0.25)
+    ...(layout.includes('manager d') && !layout.includes('hosts 5') && random.split('clients').chance(0.25)
       ? ['hosts 5', 'diskless e']
       : []),
   ];

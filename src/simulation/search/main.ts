@@ -6,6 +6,7 @@ import { choiceOf, numberOf, print, runCommand } from '../command-line';
 import { layouts } from '../explorer/layouts';
 import { DEFAULT_LIMITS, type Found, HEALS_WITHIN, searchOne, shortened } from './search';
 import { watchBranches } from './untaken-branches';
+import { WORLDS } from './worlds';
 
 const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]...
   --seconds N     of processor time (default 60)
@@ -16,9 +17,13 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
   --short-faults  only disks, hosts, daemons and links that fail and are back at once
   --splits        only clusters that split and regroup, with any number of faults
+  --world NAME    what administrators do meanwhile; may be repeated, or be 'all': ${Object.keys(WORLDS).join(', ')}
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
+
+/** The layouts that worlds begin with: those of `udrbd init` and LINSTOR with up to three disks. */
+const OF_WORLDS = /^(three-disks|tiebreaker|two-disks)(-client)?(-io-error|-linstor)?$/;
 
 function readCommand() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
@@ -34,6 +39,7 @@ function readCommand() {
     options: {
       ...numbers,
       layout: { ...text, multiple: true },
+      world: { ...text, multiple: true },
       all: flag,
       'short-faults': flag,
       splits: flag,
@@ -41,6 +47,10 @@ function readCommand() {
     },
   });
   const names = values.layout?.map((name) => choiceOf(name, [...layouts.keys()]));
+  const worlds = values.world?.flatMap((name) =>
+    name === 'all' ? Object.keys(WORLDS) : choiceOf(name, Object.keys(WORLDS)),
+  );
+  const isDefault = (name: string): boolean => worlds === undefined || OF_WORLDS.test(name);
   const histories = numberOf(values.histories, 1) ?? Infinity;
   const limits = {
     faults: numberOf(values.faults, 0) ?? HEALS_WITHIN.faults,
@@ -49,7 +59,8 @@ function readCommand() {
   return {
     ...values,
     hasShortFaults: values['short-faults'] === true,
-    layouts: new Map([...layouts].filter(([name]) => names?.includes(name) ?? true)),
+    layouts: new Map([...layouts].filter(([name]) => names?.includes(name) ?? isDefault(name))),
+    worlds,
     histories,
     seconds: numberOf(values.seconds, 1) ?? (histories === Infinity ? 60 : Infinity),
     seed: numberOf(values.seed, 0) ?? randomInt(2 ** 40),

@@ -1,6 +1,6 @@
 /** Plays random histories on managed clusters, and shortens those that break a promise. */
 import { parseHistory } from '../history/parse-history';
-import { type Finding, worstOf } from '../managed/finding';
+import { type Finding, type FindingKind, worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { drawDepartures } from './draw-departures';
@@ -10,6 +10,7 @@ import { drawLastLink } from './draw-last-link';
 import { drawSplit } from './draw-split';
 import { type Limits, type Move, patternsWithin } from './patterns';
 import { shortenHistory } from './shorten-history';
+import { WORLDS } from './worlds';
 
 /** Up to here a cluster has to heal by itself. Beyond, it only has to keep its data. */
 export const HEALS_WITHIN: Limits = { faults: 2, operations: 1 };
@@ -39,6 +40,8 @@ export interface SearchOptions {
   readonly limits: readonly Limits[];
   readonly hasShortFaults?: boolean;
   readonly splits?: boolean;
+  /** Names in `WORLDS`. They take turns. */
+  readonly worlds?: readonly string[] | undefined;
 }
 
 type NamedLayout = readonly [name: string, settings: readonly string[]];
@@ -70,10 +73,31 @@ function planOf({ layouts, limits, splits }: SearchOptions, index: number): Plan
   return { layout: turns[index % turns.length] };
 }
 
+/** Under protocol A or B a fail-over loses the last writes by design. The disks must end equal all the same. */
+const LOST_BY_DISTANCE: readonly FindingKind[] = ['lost-write', 'stale-read', 'changed-read'];
+
+/** In these worlds a cluster has to keep its data; whether it heals by itself is counted. */
+function searchWorld(options: SearchOptions, name: string, random: RandomStream): Found | undefined {
+  const world = WORLDS[name];
+  const [layout, settings] = random.pick([...options.layouts]);
+  const ofWorld = ['promise data', ...(world?.settings(layout, random) ?? [])];
+  const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
+  const { lines, findings } = drawHistory([...settings, ...ofWorld], seed, {
+    ...random.pick(options.limits),
+    world,
+  });
+  const isTolerated = (finding: Finding): boolean =>
+    isCounted(finding, LONG) || (name === 'distance' && LOST_BY_DISTANCE.includes(finding.kind));
+  const worst = worstOf(findings.filter((one) => !isTolerated(one))) ?? worstOf(findings);
+  return worst && { ...worst, layout, lines: [...ofWorld, ...lines], isCounted: isTolerated(worst) };
+}
+
 /** History number `index` of a seed, if it has a finding. */
 export function searchOne(options: SearchOptions, index: number): Found | undefined {
-  const { layout: [layout, settings] = ['', []], pattern } = planOf(options, index);
   const random = RandomStream.fromSeed(options.seed).split(`history ${index}`);
+  const world = options.worlds?.[index % options.worlds.length];
+  if (world !== undefined) return searchWorld(options, world, random);
+  const { layout: [layout, settings] = ['', []], pattern } = planOf(options, index);
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const limits = (pattern && options.limits.at(-1)) ?? random.pick(options.limits);
   const draw = options.splits === true ? random.pick(SPLITS) : drawHistory;

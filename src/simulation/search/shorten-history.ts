@@ -3,6 +3,8 @@ import { DEFAULT_LOAD } from '../cluster/layout';
 
 type Lines = readonly string[];
 
+/** Without these settings the steps would name nodes that do not exist. */
+const OF_NODES = /^(hosts|diskless|spares|changes|promise) /;
 const SPEED = /^(lag|jitter|lossy|slow-disk) /;
 
 function withDefaultLoad(line: string): string[] {
@@ -30,7 +32,10 @@ export function shortenHistory(lines: Lines, fails: (lines: Lines) => boolean, m
     before = best;
     for (const group of [/^(luck|load|volumes) /, SPEED, /^(lag|jitter|lossy) /])
       take(best.filter((line) => !group.test(line)));
-    for (let at = best.length - 1; at >= 0; at--) take(best.toSpliced(at, 1));
+    // Whole stretches first, since a long history has hundreds of steps.
+    for (let size = Math.max(1, best.length >> 2); size > 0; size >>= 1)
+      for (let at = best.length - size; at >= 0; at -= size)
+        take(best.filter((line, index) => index < at || index >= at + size || OF_NODES.test(line)));
     for (let at = best.length - 1; at >= 0; at--)
       while (simplerThan(best[at] ?? '').some((line) => take(best.with(at, line))));
   }

@@ -4,7 +4,7 @@ import { DeviceFlag } from '../../../src/metadata/superblock-flags';
 import { applyActivityLog, layoutFor, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';
 import { contentsOf, placeOf } from './grown-disks';
-import { type TestHost, twoHosts, upAll, waitInSync } from './two-hosts';
+import { type TestHost, twoHosts, waitInSync } from './two-hosts';
 
 const bytes = new Uint8Array(4096).fill(9);
 const toB = { resource: 'r0', peerNodeId: 1 } as const;
@@ -12,11 +12,13 @@ const toB = { resource: 'r0', peerNodeId: 1 } as const;
 function allowBitmap(host: TestHost, bitmap: boolean): void {
   host.must({ command: 'peer-device-options', ...toB, volume: 0, setDefaults: true, options: { bitmap } });
 }
-/** Two hosts with the same data, which is that of day 0, and nothing synced. */
+/** Two hosts with the same data, which is that of day 0, and nothing synced, as LINSTOR makes them. */
 function sameData(seed: number): { world: World; a: TestHost; b: TestHost } {
   const { world, a, b } = twoHosts(seed);
-  upAll([a, b]);
-  a.must({ command: 'new-current-uuid', minor: 0, clearBitmap: true, forceResync: false });
+  setGi(a, b, 0x1000n, 0n);
+  setGi(b, a, 0x1000n, 0n);
+  a.up([b]);
+  b.up([a]);
   waitInSync(world, [a, b], 10_000);
   return { world, a, b };
 }

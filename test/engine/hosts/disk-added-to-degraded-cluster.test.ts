@@ -1,7 +1,5 @@
-/** A disk is lost for good, and another is added: it counts as a voter at once, and is blank. */
+/** A disk is lost for good, and a blank one is added. It is a learner until the members have agreed on it. */
 import { DiskState } from '../../../src/control/contract/states';
-import { createMetadata } from '../../../src/simulation/metadata-tool';
-import { placeOf } from './grown-disks';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 
@@ -74,26 +72,16 @@ test.each([
   },
 );
 
-test('a node that has not met the new disk gets no vote from its replacement after others went on with it', () => {
+test('a new disk that one member has not met gives no quorum to the disks that were lost', () => {
   const { cluster, primary, running, lost } = degrade(4, 1, 0);
-  const [a, b] = cluster.named;
   cluster.demote(primary);
   const added = cluster.addDisk(running);
-  for (const other of [added, ...lost]) cluster.cut(a, other);
+  for (const other of [added, ...lost]) cluster.cut(primary, other);
   cluster.start(added);
   cluster.until(() => added.disk === DiskState.UpToDate);
   for (const other of [added, ...lost]) for (const host of running) cluster.cut(host, other);
   for (const host of lost) cluster.start(host);
-  cluster.until(() => lost.every(({ disk }) => disk === DiskState.UpToDate) && cluster.hasQuorum(added));
   cluster.settle();
-  cluster.promote(added);
-  cluster.write(added, 0, 2);
-
-  for (const host of [added, ...lost]) cluster.powerOff(host);
-  createMetadata(placeOf(added), SLOTS);
-  added.machine.votes.clear();
-  cluster.heal();
-  cluster.start(added);
-  cluster.settle();
-  expect([cluster.hasQuorum(a), cluster.hasQuorum(b)]).toEqual([false, false]);
+  expect([added, ...lost].filter((host) => cluster.hasQuorum(host))).toEqual([]);
+  expect(running.filter((host) => !cluster.hasQuorum(host))).toEqual([]);
 });

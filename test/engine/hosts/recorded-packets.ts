@@ -5,8 +5,7 @@ import { UUID_FLAG, unallocatedNode } from '../../../src/wire/uuids110';
 import { type RecordedEvent } from './recorded-events';
 
 /** Said with every handshake, and not known to a kernel. */
-const OURS =
-  UUID_FLAG.KEEPS_BITS | UUID_FLAG.VERIFIES_PIECES | UUID_FLAG.KNOWS_HOLES | UUID_FLAG.KNOWS_BAD_BLOCKS;
+const OURS = UUID_FLAG.KEEPS_BITS;
 
 /**
  * Left out on both sides: pings follow the clock, P_UNPLUG_REMOTE is a hint of the block layer, and the others belong

@@ -73,7 +73,7 @@ test('a source that is not udrbd is asked for no more than 1 MiB at a time', () 
   a.primary(true);
   const source = b.engine.minors.get(0)?.peerDeviceOf(0);
   expect(world.runUntil(() => source?.io.resync !== undefined, 10_000, 0.1)).toBe(true);
-  if (source?.uuids) source.uuids = { ...source.uuids, flags: source.uuids.flags & ~UUID_FLAG.KNOWS_HOLES };
+  if (source?.uuids) source.uuids = { ...source.uuids, flags: source.uuids.flags & ~UUID_FLAG.FROM_UDRBD };
   world.run(2000);
   // At c-max-rate.
   expect(b.engine.minors.get(0)?.backing?.bitmap.count(source?.bitmapSlot ?? -1)).toBeGreaterThan(

@@ -38,6 +38,8 @@ export class TestHost {
   readonly peerFaults: string[] = [];
   /** The highest protocol that it offers from its next start. */
   protocolMax: number | undefined;
+  /** 0: its peers take it for a kernel module. */
+  extensions: bigint | undefined;
   /** Of its bitmap. */
   sharedMemory: Uint32Array | undefined;
   onPeerAway: Host['settings']['onPeerAway'];
@@ -78,6 +80,7 @@ export class TestHost {
         {
           nodeName: this.name,
           protocolMax: this.protocolMax,
+          extensions: this.extensions,
           onPeerFault: ({ kind, text }) => void this.peerFaults.push(`${kind}: ${text}`),
           onPeerAway: (connection) => this.onPeerAway?.(connection),
           exportListener: {

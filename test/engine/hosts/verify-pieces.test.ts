@@ -19,7 +19,7 @@ function verify(seed: number, inPieces: boolean) {
   const { world, a, b } = pair;
   const peer = a.engine.minors.get(0)?.peerDeviceOf(1);
   if (!inPieces && peer?.uuids)
-    peer.uuids = { ...peer.uuids, flags: peer.uuids.flags & ~UUID_FLAG.VERIFIES_PIECES };
+    peer.uuids = { ...peer.uuids, flags: peer.uuids.flags & ~UUID_FLAG.FROM_UDRBD };
   for (const [block, count] of RUNS)
     b.machine.medium('/dev/sda').writeNow(block * BLOCK, new Uint8Array(count * BLOCK).fill(7));
   const reads = b.engine.minors.get(0)?.io.readSectors ?? 0;

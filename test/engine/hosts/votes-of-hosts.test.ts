@@ -134,5 +134,6 @@ test('forget-peer warns if the forgotten disk may have the last writes', () => {
   cluster.powerOff(a);
   cluster.start(b);
   cluster.settle();
-  for (const host of [b, c]) expect(forget(host, a)).toContain('may have newer writes');
+  // Once the disk has forgotten it, the tiebreaker follows and has nothing left to give up.
+  for (const host of [c, b]) expect(forget(host, a)).toContain('may have newer writes');
 });

@@ -153,7 +153,7 @@ test.each([
   [
     'After pull b, crash d, isolate a, no longer: a majority does not take over: b Secondary Consistent a Connecting/Off/DUnknown c Connected/Established/UpToDa',
     'three-disks-client',
-    'luck 805; load writers=1 burst=40 think=100; slow-disk b 5,; lag a c 60 data,; wait, 4 ms; pull b, until change 4; crash d, 180 ms; reaches b disk Consistent and b peer-disk a DUnknown and b peer-disk c DUnknown and b peer-disk d DUnknown and b quorum no; mend b, until change 4; isolate a',
+    'luck 805; load writers=1 burst=40 think=100; slow-disk b 5,; lag a c 60 data,; wait, 4 ms; pull b, until change 3; crash d, 180 ms; reaches b disk Consistent and b peer-disk a DUnknown and b peer-disk c DUnknown and b peer-disk d DUnknown and b quorum no; mend b, until change 4; isolate a',
   ],
   [
     'After pull b, crash e, crash a, isolate a d, no longer: a write is flushed, b lacks it, and says UpToDate, and no disk that has it has a newer current UUID',
@@ -213,7 +213,7 @@ test.each([
   [
     'After throttle 40, verify a b, fail a, down b, no longer: a stays SyncTarget towards b',
     'two-disks-client-linstor',
-    'luck 82842; load seed=681 writers=8 burst=40 later=6 think=1 flushes=0.15 reads=0.4 sectors=12; slow-disk a 17,; lag a b 1.5 data,; lag a c 0.86 control,; slow-disk b 33,; lag b a 7.6,; lag b c 0.95 data,; lag c a 2.7 control,; lag c b 2.7,; throttle 40, 1 ms; verify a b; wait, 8.2 ms; fail a,; down b; mend a; reaches a disk Inconsistent and b disk Outdated and b replication a SyncSource and c role Primary; slow-disk a 18,',
+    'luck 82842; load seed=681 writers=8 burst=40 later=6 think=1 flushes=0.15 reads=0.4 sectors=12; slow-disk a 17,; lag a b 1.5 data,; lag a c 0.86 control,; slow-disk b 33,; lag b a 7.6,; lag b c 0.95 data,; lag c a 2.7 control,; lag c b 11,; throttle 40, 1 ms; verify a b; wait, 8.2 ms; fail a,; down b; mend a; reaches a disk Inconsistent and b disk Outdated and b replication a SyncSource and c role Primary; slow-disk a 18,',
   ],
   [
     'After unplug a c, freeze a, thaw a, no longer: a keeps out-of-sync bits for b',
@@ -323,7 +323,7 @@ test.each([
   [
     'Bound the waits of outdate and disconnect, and say why invalidate is refused',
     'three-disks-io-error',
-    'luck 14534; load seed=68 writers=4 burst=40 later=2 think=10 eager=1 flushes=0.4 fua=0 zeros=0 reads=0 overlaps=0 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 25,; slow-disk b 49,; slow-disk c 42,; resize-clean a, 0.14 ms; power-off c, 6700 ms; up c, 0.087 ms; write,; power-off a,; reload b, until change 1; up a, until change 7; kill a, 16 ms; reaches a disk Inconsistent and a role Primary; up a',
+    'luck 14534; load seed=68 writers=4 burst=40 later=2 think=10 eager=1 flushes=0.4 fua=0 zeros=0 reads=0 overlaps=0 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 25,; slow-disk b 49,; slow-disk c 42,; resize-clean a, 0.14 ms; power-off c, 27000 ms; up c, 0.087 ms; write,; power-off a,; reload b, until change 1; up a, until change 7; kill a, 16 ms; reaches a disk Inconsistent and a role Primary; up a',
   ],
   [
     'Bound the waits of outdate and disconnect, and say why invalidate is refused (2)',
@@ -343,7 +343,7 @@ test.each([
   [
     'Close six ways to a second writer or a lost write under quorum',
     'three-disks-client-linstor',
-    'isolate b d; fail c; power-off a; heal c d; reaches c disk Consistent and c peer-disk a DUnknown and c peer-disk b DUnknown and c quorum no and d role Primary; mend c',
+    'luck 6; isolate b d; fail c; power-off a; heal c d; reaches c disk Consistent and c peer-disk a DUnknown and c peer-disk b DUnknown and c quorum no and d role Primary; mend c',
   ],
   [
     'Close six ways to a second writer or a lost write under quorum (2)',
@@ -463,7 +463,7 @@ test.each([
   [
     'Count all disks again at an attach if a voter had stayed (2)',
     'five-disks-linstor',
-    'jitter e b 6.7,; reload a, 34 ms; power-off a, until b: -> UpToDate; cut e b,; cut e c,; cut e d,; cut a b,; cut a c,; cut a e,; cut a d; pull a; up a; mend a,; slow-disk a 15000, until a: -> Attaching; heal a e, until a: -> Connected; reaches a disk Attaching and d role Primary and e peer-disk b DUnknown and e peer-disk c DUnknown and e peer-disk d DUnknown and e quorum no; slow-disk a 1, 60000 ms; wait',
+    'luck 4; jitter e b 6.7,; reload a, 34 ms; power-off a, until b: -> UpToDate; cut e b,; cut e c,; cut e d,; cut a b,; cut a c,; cut a e,; cut a d; pull a; up a; mend a,; slow-disk a 15000, until a: -> Attaching; heal a e, until a: -> Connected; reaches a disk Attaching and d role Primary and e peer-disk b DUnknown and e peer-disk c DUnknown and e peer-disk d DUnknown and e quorum no; slow-disk a 1, 60000 ms; wait',
   ],
   [
     'Count all disks again at an attach if a voter had stayed (3)',
@@ -608,7 +608,7 @@ test.each([
   [
     'Doubt the data after a promotion whose verdict was lost, and ignore a late P_NEG_ACK',
     'two-disks-client-io-error',
-    'lag b c 31 data,; crash a,; crash c, 250 ms; write,; reaches c peer-disk b DUnknown and c role Primary; crash b',
+    'ping-timeout 2; lag b c 31 data,; crash a,; crash c, 250 ms; write,; reaches c peer-disk b DUnknown and c role Primary; crash b',
   ],
   [
     'End a resync soon after its source reaches the Primary again',
@@ -733,7 +733,7 @@ test.each([
   [
     "Give up the tiebreaker's vote when leaving a sync target (5)",
     'two-disks-client',
-    'luck 87543; slow-disk b 35,; slow-attach a 340,; slow-votes b 25,; slow-votes c 1200,; write,; reset b c, until disk-operation 4; reset c a, until change 6; mend b,; wait, until change 14; reload c, until change 2; reset c b, until disk-operation 22; reload a,; reaches b peer-disk a DUnknown and b peer-disk c DUnknown and b role Primary and c role Primary; reset c a',
+    'ping-timeout 1; luck 87543; slow-disk b 35,; slow-attach a 340,; slow-votes b 25,; slow-votes c 1200,; write,; reset b c, until disk-operation 1; reset c a, until change 9; mend b,; wait, until change 17; reload c, until change 2; reset c b, until disk-operation 14; reload a,; reaches b peer-disk a DUnknown and b peer-disk c DUnknown and b role Primary and c role Primary; reset c a',
   ],
   [
     'Heal three more clusters that needed an operator',
@@ -853,7 +853,7 @@ test.each([
   [
     "Keep a sync target's former UUID for a third disk",
     'three-disks',
-    'unplug a b; heal a b, until b: Resync done; wait, 0.5 ms; power-off b; reaches a role Primary and b disk Inconsistent and b replication a SyncTarget and b replication c PausedSyncT; up b',
+    'unplug a b; heal a b, until b: Resync done; wait, 0.25 ms; power-off b; reaches a role Primary and b disk Inconsistent and b replication a SyncTarget and b replication c PausedSyncT; up b',
   ],
   [
     'Keep a vote whose loss only one side knows of',
@@ -928,7 +928,7 @@ test.each([
   [
     'Keep unused UUIDs in one order on all connected disks',
     'two-disks-client',
-    'luck 455; load; slow-disk c 150,; slow-votes a 300,; slow-votes b 5,; crash b, 240 ms; reaches a disk Outdated and c role Primary; power-off a',
+    'luck 455; load; slow-disk c 150,; slow-votes a 300,; slow-votes b 5,; crash b, 480 ms; reaches a disk Outdated and c role Primary; power-off a',
   ],
   [
     'Keep unused UUIDs in one order on all connected disks (2)',
@@ -1113,7 +1113,7 @@ test.each([
   [
     'Offer no resync between Outdated disks with the same UUID',
     'five-disks',
-    'luck 40878; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; reaches a disk Outdated and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated and d disk Outdated and e disk Outdated; heal',
+    'luck 1; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; reaches a disk Outdated and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated and d disk Outdated and e disk Outdated; heal',
   ],
   [
     'Offer the place of moved meta-data only after it is wiped',
@@ -1143,7 +1143,7 @@ test.each([
   [
     "Raise a Primary's disk when all are Outdated, and end a one-sided resync (2)",
     'four-disks-client-io-error',
-    'lag a b 0.1 control,; lag a c 0.11,; lag a d 0.25,; lag a e 0.33 control,; lag b a 1.9 data,; lag b c 0.19,; jitter b c 0.37,; lag b d 1.8 data,; lag b e 0.12 data,; lossy b e 0.03,; lag c a 1.5 control,; lag c b 1.8,; lag c d 1.7 control,; lag c e 0.26 control,; reload c, until c: Began resync; reset b a, until change 27; write,; kill e,; reaches a peer-disk e DUnknown and a role Primary; resize a, 200 ms',
+    'lag a b 0.1 control,; lag a c 0.11,; lag a d 0.5,; lag a e 0.33 control,; lag b a 1.9 data,; lag b c 0.19,; jitter b c 0.37,; lag b d 1.8 data,; lag b e 0.12 data,; lossy b e 0.03,; lag c a 1.5 control,; lag c b 1.8,; lag c d 1.7 control,; lag c e 0.26 control,; reload c, until c: Began resync; reset b a, until change 27; write,; kill e,; reaches a peer-disk e DUnknown and a role Primary; resize a, 200 ms',
   ],
   [
     'Raise equal Outdated disks beside a diskless node with an earlier UUID',
@@ -1223,7 +1223,7 @@ test.each([
   [
     "Remember a peer's lost writes until it is UpToDate again",
     'two-disks-client',
-    'lag c a 17,; reset c b,; write,; reset c a, until disk-operation 4; write,; power-off b, until disk-operation 4; up b, until change 4; refuse-writes a, until disk-operation 15; reaches a disk Diskless and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and a role Primary and b disk Outdated; reset a b',
+    'ping-timeout 1; lag c a 17,; reset c b,; write,; reset c a, until disk-operation 4; write,; power-off b, until disk-operation 4; up b, until change 4; refuse-writes a, until disk-operation 15; reaches a disk Diskless and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and a role Primary and b disk Outdated; reset a b',
   ],
   [
     'Remember across a reload or a crash that the next flush has to fail',
@@ -1283,7 +1283,7 @@ test.each([
   [
     'Resend a kept write unless another disk is known to have it',
     'two-disks-client-io-error',
-    'luck 8776; load seed=854 writers=8 burst=40 think=100 eager=0.2 reads=0.1 sectors=12; jitter a c 6.6,; slow-disk b 1.1,; fail a, 52 ms; pull b,; adjust a, 13 ms; mend b,; reaches c peer-disk b DUnknown and c role Primary; mend a',
+    'luck 8776; load seed=854 writers=8 burst=40 think=100 eager=0.2 reads=0.1 sectors=12; jitter a c 6.6,; slow-disk b 2.2,; fail a, 52 ms; pull b,; adjust a, 13 ms; mend b,; reaches c peer-disk b DUnknown and c role Primary; mend a',
   ],
   [
     'Resume after a crash only when reattached disks agree',
@@ -1463,7 +1463,7 @@ test.each([
   [
     'Survive idle, isolate b d, detach c, busy, power-off a (2)',
     'three-disks-client-linstor',
-    'connect-int 1; idle; isolate b d,; detach c, 25000 ms; busy, 3000 ms; power-off a, 12000 ms; heal b c, 5000 ms; attach c, 2000 ms; heal c d, 3000 ms; lag b c 3000 data,; reaches c disk Consistent and d peer-disk a DUnknown and d peer-disk c DUnknown and d quorum no and d role Primary; reset b d, 12000 ms; lag b c 1 data',
+    'connect-int 1; idle; isolate b d,; detach c, 25000 ms; busy, 3000 ms; power-off a, 12000 ms; heal b c, 1000 ms; attach c, 2000 ms; heal c d, 3000 ms; lag b c 3000 data,; reaches c disk Consistent and d peer-disk a DUnknown and d peer-disk c DUnknown and d quorum no and d role Primary; reset b d, 12000 ms; lag b c 1 data',
   ],
   [
     'Survive invalidate a',
@@ -1473,7 +1473,7 @@ test.each([
   [
     'Survive invalidate c, pull a, reset a b',
     'three-disks',
-    'luck 56994; load seed=191 writers=1 burst=2 later=0 think=10 eager=0.2 flushes=0.4 fua=0 zeros=0.2 reads=0.1 overlaps=0 blocks=32 sectors=0; slow-disk a 2,; slow-disk b 2.1,; lag b a 0.61,; lag b c 5.7 control,; jitter b c 8.6,; lag c b 5.5 data,; invalidate c; wait, 3.2 ms; pull a, 10 ms; reset a b, until disk-operation 11; wait, 14 ms; mend a,; reaches a role Primary and b disk Outdated and b replication a WFBitMapT; wait, until completion 4; wait, 0.1 ms',
+    'luck 56994; load seed=191 writers=1 burst=2 later=0 think=10 eager=0.2 flushes=0.4 fua=0 zeros=0.2 reads=0.1 overlaps=0 blocks=32 sectors=0; slow-disk a 4,; slow-disk b 2.1,; lag b a 0.61,; lag b c 5.7 control,; jitter b c 8.6,; lag c b 5.5 data,; invalidate c; wait, 3.2 ms; pull a, 10 ms; reset a b, until disk-operation 11; wait, 14 ms; mend a,; reaches a role Primary and b disk Outdated and b replication a WFBitMapT; wait, until completion 4; wait, 0.1 ms',
   ],
   [
     'Survive isolate a, fail a, fail c, power-off b, kill c',
@@ -1598,7 +1598,7 @@ test.each([
   [
     'Wait for the vote of a node without data that could join the absent ones (2)',
     'four-disks-client-two-copies',
-    'luck 6234; lag a d 10,; lag a e 9 data,; jitter a e 44,; lag b a 21 control,; lag b c 16 data,; lag b e 11,; lag c a 17 control,; lag d a 4.3 data,; lag d b 23 data,; lag d c 4.5 data,; jitter d c 44,; lag e a 22 control,; jitter e a 42,; wait, 43 ms; fail c, until change 10; isolate e d,; mend c,; reaches b role Primary and c disk Diskless and c peer-disk d DUnknown and c peer-disk e DUnknown and c quorum no and e role Primary; write,; wait, until change 5; wait, 1.2 ms; power-off e,; heal a d,; lag d a 14 data,; wait, 180 ms; heal a e,; lag a e 53 control,',
+    'luck 7; lag a d 10,; lag a e 9 data,; jitter a e 44,; lag b a 21 control,; lag b c 16 data,; lag b e 11,; lag c a 17 control,; lag d a 4.3 data,; lag d b 23 data,; lag d c 4.5 data,; jitter d c 44,; lag e a 22 control,; jitter e a 42,; wait, 43 ms; fail c, until change 10; isolate e d,; mend c,; reaches b role Primary and c disk Diskless and c peer-disk d DUnknown and c peer-disk e DUnknown and c quorum no and e role Primary; write,; wait, until change 5; wait, 1.2 ms; power-off e,; heal a d,; lag d a 14 data,; wait, 180 ms; heal a e,; lag a e 53 control,',
   ],
   [
     'Withdraw an unused UUID from the vote and from diskless peers too',

@@ -39,7 +39,7 @@ const input = (peers: readonly QuorumPeer[], given: Partial<QuorumInput> = {}): 
   quorum: 'majority',
   minimumRedundancy: 'off',
   disk: DiskState.UpToDate,
-  intentionalDiskless: false,
+  seat: 'disk',
   quorumNow: true,
   hadTiebreaker: false,
   countedDisks: peers.length + 1,
@@ -109,8 +109,8 @@ describe('quorum', () => {
     ['a quorate UpToDate peer vouches', [peer({ ...upToDate, quorate: true })], {}, true],
     ['a diskless node between one peer and nothing', [absent, peer({ ...upToDate })], {}, false],
     ['a peer whose disk is detached, and one without quorum', [detached, upToDate], {}, false],
-    ['both diskful peers there', [upToDate, upToDate], { intentionalDiskless: true }, true],
-    ['a client that sees nobody', [absent, absent], { intentionalDiskless: true }, false],
+    ['both diskful peers there', [upToDate, upToDate], { seat: 'diskless' as const }, true],
+    ['a client that sees nobody', [absent, absent], { seat: 'diskless' as const }, false],
   ])('without a disk: %s', (_name, peers, given, expected) => {
     expect(decideQuorum(input(peers, { disk: DiskState.Diskless, ...given })).have).toBe(expected);
   });

@@ -21,7 +21,7 @@ import {
 } from '../state/world';
 
 const [FIRST, SECOND, THIRD] = [0x100n, 0x200n, 0x300n];
-const UDRBD = UUID_FLAG.VERIFIES_PIECES;
+const UDRBD = UUID_FLAG.FROM_UDRBD;
 
 /** We are at THIRD, and our bitmap for the peer covers all since SECOND. */
 function resyncOf(current: bigint, flags: bigint, isCompared = false): string {

@@ -90,8 +90,7 @@ function isReady(peerDevice: PeerDevice): boolean {
 
 /** The peer has reported Behind, so its earlier packets have arrived. A kernel module that was already Inconsistent does not report it. */
 const hasFollowed = (peerDevice: PeerDevice): boolean =>
-  peerDevice.session.lastReplState === ReplicationState.Behind ||
-  !peerSays(peerDevice, UUID_FLAG.KNOWS_HOLES);
+  peerDevice.session.lastReplState === ReplicationState.Behind || !peerSays(peerDevice, UUID_FLAG.FROM_UDRBD);
 
 /** No bitmaps are exchanged: the peer has been told of every block. */
 function catchUp(peerDevice: PeerDevice, isIdle: boolean): void {

@@ -10,7 +10,7 @@ import { type BlockFields } from '../block-packets';
 import { watchRequests } from '../writes/request-timer';
 
 export const knowsBadBlocks = (peerDevice: PeerDevice): boolean =>
-  peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.KNOWS_BAD_BLOCKS);
+  peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.FROM_UDRBD);
 
 /** The kind of P_COPY_REQUEST, if any. A refused read is retried as one, which shows that even a diskless node understands bad blocks. */
 function copyWanted({ wanted, refusedSince }: ReadRequest, peerDevice: PeerDevice): number | undefined {

@@ -51,7 +51,7 @@ export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8A
   backing.readData(sector, into, waiter);
 }
 
-/** If `into` is shorter than the range, it gets the digest of verify-alg: only a peer with VERIFIES_PIECES may be asked for that. */
+/** If `into` is shorter than the range, it gets the digest of verify-alg: only a udrbd peer may be asked for that. */
 export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Array, done: CopyDone): void {
   const waiter = { onIoDone: (error: ErrnoCode) => done(error === 0 ? into : undefined) };
   const whole = isSyncSource(peer.now.repl) ? 'target-copy' : 'copy';

@@ -6,13 +6,16 @@
  *
  * The lease has to cover the moment at which the read began, not its end. A ping that was sent later always does, however slow the link.
  */
+import { type Voters } from '../../../control/contract/membership';
 import { votesNeeded } from '../../../control/contract/quorum';
 import { ReplicationState, Role } from '../../../control/contract/states';
 import { isFailure } from '../../facts/derived';
-import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../../model/objects';
+import { type Device, ownNode, type PeerDevice, type Resource } from '../../model/objects';
 import { whenStateChanges } from '../../model/waiters';
-import { hasNode, nodesIn } from '../../node-mask';
+import { hasNode, type NodeMask, nodesIn, nodesOf } from '../../node-mask';
 import { probePeer } from '../../send/keep-alive';
+import { voterSets } from '../../facts/voters';
+import { leaseTerm } from '../../state/leases';
 
 /** Milliseconds after which the need for a lease is decided again: options change without a change of state. */
 const REVIEW = 1000;
@@ -53,8 +56,11 @@ function reviewLease(device: Device, began: number): boolean {
 
 const needsLease = (device: Device): boolean =>
   device.resource.usesQuorum &&
-  (device.peerDevices.length > 1 || hasRemovedMember(device)) &&
+  (hasThirdNode(device) || hasRemovedMember(device)) &&
   othersMayHaveQuorum(device, []);
+
+const hasThirdNode = (device: Device): boolean =>
+  voterSets(device).some(({ disks, diskless }) => count((disks | diskless) & ~ownNode(device.resource)) > 1);
 
 /** A node that `del-peer` has removed is still a member, and may have voted for another node. The next two-phase commit settles it. */
 const hasRemovedMember = (device: Device): boolean =>
@@ -62,31 +68,43 @@ const hasRemovedMember = (device: Device): boolean =>
     (node) => node !== device.resource.nodeId && device.peerDeviceOf(node) === undefined,
   );
 
-const term = ({ connection }: PeerDevice): number => (connection.options.pingTimeout * 100) / 2;
+/** A peer with a shorter `ping-timeout` is bound for less. A kernel module does not tell us its own. */
+const term = ({ connection, votersReport }: PeerDevice): number =>
+  Math.min(leaseTerm(connection), votersReport?.leaseTerm ?? Infinity);
 const boundUntil = (peer: PeerDevice): number => peer.connection.link.answeredPingSentAt + term(peer);
 
-const hasVote = (peer: PeerDevice): boolean => peer.connection.options.allowRemoteRead && wantsBitmap(peer);
-const isTiebreaker = (peer: PeerDevice): boolean =>
-  peer.connection.options.allowRemoteRead && !wantsBitmap(peer) && peer.options.peerTiebreaker;
+/** The sets of voters, without the peers that our own options leave out of the count. */
+function countedVoters(device: Device): Voters[] {
+  const { peerDevices } = device;
+  const unread = nodesOf(peerDevices.filter(({ connection }) => !connection.options.allowRemoteRead));
+  const idle = nodesOf(peerDevices.filter(({ options }) => !options.peerTiebreaker));
+  return voterSets(device).map(({ disks, diskless }) => ({
+    disks: disks & ~unread,
+    diskless: diskless & ~unread & ~idle,
+  }));
+}
+const count = (nodes: NodeMask): number => nodesIn(nodes).length;
+const hasVote = ({ device, peerNodeId }: PeerDevice): boolean =>
+  countedVoters(device).some(({ disks }) => hasNode(disks, peerNodeId));
+const breaksTie = ({ device, peerNodeId }: PeerDevice): boolean =>
+  countedVoters(device).some(
+    ({ disks, diskless }) => count(disks) % 2 === 0 && hasNode(diskless, peerNodeId),
+  );
 const isPrimary = ({ connection }: PeerDevice): boolean => connection.now.peerRole === Role.Primary;
-const countVotes = ({ options, peerDevices }: Device): number =>
-  peerDevices.filter(hasVote).length + (options.intentionalDiskless ? 0 : 1);
 
 const isAsked = (peer: PeerDevice): boolean =>
-  peer.now.repl > ReplicationState.Off &&
-  (hasVote(peer) || isPrimary(peer) || (isTiebreaker(peer) && countVotes(peer.device) % 2 === 0));
+  peer.now.repl > ReplicationState.Off && (hasVote(peer) || isPrimary(peer) || breaksTie(peer));
 
 /** Assumes the worst: every absent disk still votes (facts/quorum.ts). A `quorum` below the majority excludes no second partition anyway. */
 function othersMayHaveQuorum(device: Device, bound: readonly PeerDevice[]): boolean {
-  const voters = countVotes(device);
-  const { quorum } = device.resource.options;
-  const needed = Math.max(votesNeeded(quorum, voters), votesNeeded('majority', voters));
-  const others = device.peerDevices.filter((peer) => !bound.includes(peer));
-  const votes = others.filter(hasVote).length;
-  if (votes >= needed || (votes > 0 && hasRemovedMember(device))) return true;
-  const tiebreakers =
-    device.peerDevices.filter(isTiebreaker).length + (device.options.intentionalDiskless ? 1 : 0);
-  return voters % 2 === 0 && votes === needed - 1 && others.filter(isTiebreaker).length > tiebreakers / 2;
+  const { resource } = device;
+  const others = ~(nodesOf(bound) | ownNode(resource));
+  return countedVoters(device).some(({ disks, diskless }) => {
+    const [voters, votes] = [count(disks), count(disks & others)];
+    const needed = Math.max(votesNeeded(resource.options.quorum, voters), votesNeeded('majority', voters));
+    if (votes >= needed || (votes > 0 && hasRemovedMember(device))) return true;
+    return voters % 2 === 0 && votes === needed - 1 && count(diskless & others) > count(diskless) / 2;
+  });
 }
 
 /** The peers that answered last count first. Another Primary needs no promotion, so it has to be among them. */

@@ -4,7 +4,7 @@
  * absent disks lack. While connected disks may differ, it compares them and writes the data that it returns to all of them.
  */
 import { DiskState, Role } from '../../../control/contract/states';
-import { OWN_UUID_FLAGS, UUID_FLAG } from '../../../wire/uuids110';
+import { UUID_FLAG } from '../../../wire/uuids110';
 import { hasPrimaryPeer, peerSays } from '../../facts/derived';
 import { hasOwnData, isOwnDiskAbsent, servesData } from '../../facts/node-data';
 import { hasLostWrites } from '../../facts/unflushed-writes';
@@ -56,7 +56,7 @@ const hidesDifferences = (peer: PeerDevice): boolean =>
   peerSays(peer, UUID_FLAG.STABLE | UUID_FLAG.CRASHED_PRIMARY) || !namesAsPrimary(peer, peer.resource.nodeId);
 
 const differsFromServers = (peer: PeerDevice): boolean =>
-  peerSays(peer, OWN_UUID_FLAGS) &&
+  peerSays(peer, UUID_FLAG.FROM_UDRBD) &&
   peer.device.peerDevices.some(
     (other) =>
       other !== peer &&
@@ -65,7 +65,7 @@ const differsFromServers = (peer: PeerDevice): boolean =>
   );
 
 function differsFromUs(peer: PeerDevice, { sector, sectors }: SectorRange): boolean {
-  if (peer.peerBits > 0 && peerSays(peer, OWN_UUID_FLAGS)) return true;
+  if (peer.peerBits > 0 && peerSays(peer, UUID_FLAG.FROM_UDRBD)) return true;
   return outOfSyncBits(peer) > 0 && hasBitsIn(peer, sector, sectors);
 }
 

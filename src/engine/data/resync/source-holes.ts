@@ -18,7 +18,7 @@ const LEAST_BLOCKS = 524288;
 export const knowsHoles = (peerDevice: PeerDevice): boolean =>
   peerDevice.connection.capabilities.hasBlockIds &&
   (peerDevice.connection.agreedFeatures & FEATURE.THIN_RESYNC) !== 0 &&
-  peerSays(peerDevice, UUID_FLAG.KNOWS_HOLES);
+  peerSays(peerDevice, UUID_FLAG.FROM_UDRBD);
 
 export const skipsHoles = (peerDevice: PeerDevice, blocks: number): boolean =>
   blocks > LEAST_BLOCKS && knowsHoles(peerDevice);

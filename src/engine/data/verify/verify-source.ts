@@ -30,9 +30,9 @@ const TICK = 100;
 /** The names of the results on the wire. A peer without block ids is asked for single blocks, so it never gets CLOSER. */
 const RESULTS = { skip: 'SKIP', same: 'IN_SYNC', different: 'OUT_OF_SYNC', closer: 'CLOSER' } as const;
 
-/** False for a kernel module, and for udrbd's first release. */
+/** False for a kernel module. */
 export const takesPieces = (peerDevice: PeerDevice): boolean =>
-  peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.VERIFIES_PIECES);
+  peerDevice.connection.capabilities.hasBlockIds && peerSays(peerDevice, UUID_FLAG.FROM_UDRBD);
 
 const hasWriteUnderWay = ({ io }: Device, { sector, sectors }: SectorRange): boolean =>
   io.intervals.find(sector, sectors, APP_WRITES | IntervalKind.PeerWrite) !== undefined;

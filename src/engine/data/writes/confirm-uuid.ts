@@ -49,7 +49,7 @@ const owesReport = (peer: PeerDevice): boolean =>
   !hasPrimaryPeer(peer.resource) &&
   peer.now.pdsk === DiskState.UpToDate &&
   peer.reportedDisk === DiskState.UpToDate &&
-  peerSays(peer, UUID_FLAG.KNOWS_BAD_BLOCKS) &&
+  peerSays(peer, UUID_FLAG.FROM_UDRBD) &&
   !sameUuid(peer.known.reportedUuid.uuid, peer.device.exposedUuid);
 
 const holdsUpWithheld = ({ device, peerNodeId, resource }: PeerDevice): boolean =>
