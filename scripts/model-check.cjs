@@ -1,46 +1,61 @@
 'use strict';
-// Checks test/model/quorum.m with Rumur: every layout has to hold, and every planted bug has to be found.
-//   node scripts/model-check.cjs                    CI's part; all with UDRBD_RELEASE
-//   node scripts/model-check.cjs DISKS=2 UUIDS=3    one run with other constants, which prints its counterexample
+// Checks the models of test/model with Rumur: every layout has to hold, and every planted bug has to be found.
+//   node scripts/model-check.cjs                           CI's part; all with UDRBD_RELEASE
+//   node scripts/model-check.cjs quorum DISKS=2 UUIDS=3    one run with other constants, which prints its counterexample
 const { spawnSync } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
 const { ownFolder } = require('./test-run.cjs');
 
-const MODEL = fs.readFileSync(path.join(__dirname, '../test/model/quorum.m'), 'utf8');
 const isRelease = process.env.UDRBD_RELEASE !== undefined;
 
+const MIGRATION = 'DISKS=2 CLIENT=true MIGRATES=true REPLACES=false';
+
 /** A client is a tiebreaker too, so its layout has every history of the tiebreaker's. */
-const LAYOUTS = ['DISKS=3', 'DISKS=2 CLIENT=true', 'DISKS=2 CLIENT=true COPIES=2'];
-if (isRelease) LAYOUTS.push('DISKS=3 COPIES=2');
+const LAYOUTS = [
+  'quorum DISKS=3',
+  'quorum DISKS=2 CLIENT=true',
+  'quorum DISKS=2 CLIENT=true COPIES=2',
+  'membership DISKS=2',
+];
+if (isRelease) LAYOUTS.push('quorum DISKS=3 COPIES=2', `quorum ${MIGRATION}`, 'membership DISKS=3');
 
 /** Each with the smallest layout that shows it. */
 const BUGS = [
-  'ROTATES=false REPLACES=false',
-  'PRIMARY_STORES=false DISKS=2 REPLACES=false',
-  'WITHHOLDS=false REPLACES=false',
+  'quorum ROTATES=false REPLACES=false',
+  'quorum PRIMARY_STORES=false DISKS=2 REPLACES=false',
+  'quorum WITHHOLDS=false REPLACES=false',
+  'membership JOINT=false',
 ];
 const MORE_BUGS = [
-  'VOTES_LAST=false REPLACES=false',
-  'LEARNS=false',
-  'PEERS_STORE=false REPLACES=false',
-  'DOUBTS_OWN_DISK=false REPLACES=false',
-  'OWN_DISK_COUNTS=false DISKS=2',
-  'TAKES_NEWEST=false',
-  'TARGET_STORES=false',
-  'KEEPS_ONLY=false DISKS=2 REPLACES=false',
-  'OUTDATES_FAR=false DISKS=2 REPLACES=false',
-  'DOUBTS_ABSENCE=false DISKS=2 REPLACES=false',
+  'quorum VOTES_LAST=false REPLACES=false',
+  'quorum LEARNS=false',
+  `quorum FOLLOWS=false ${MIGRATION}`,
+  'membership CONFIRMS=false',
+  'membership KEEPS_PROPOSALS=false',
+  'quorum PEERS_STORE=false REPLACES=false',
+  'quorum DOUBTS_OWN_DISK=false REPLACES=false',
+  'quorum OWN_DISK_COUNTS=false DISKS=2',
+  'quorum TAKES_NEWEST=false',
+  'quorum TARGET_STORES=false',
+  'quorum KEEPS_ONLY=false DISKS=2 REPLACES=false',
+  'quorum OUTDATES_FAR=false DISKS=2 REPLACES=false',
+  'quorum DOUBTS_ABSENCE=false DISKS=2 REPLACES=false',
 ];
 
 function withConstants(settings) {
-  return settings.split(' ').reduce((text, setting) => {
-    const [, name, value] = /^(\w+)=(\w+)$/.exec(setting) ?? [];
-    const line = new RegExp(`^  ${name}: \\w+;`, 'm');
-    if (!line.test(text)) throw new Error(`${setting} is not NAME=VALUE for a constant of the model`);
-    return text.replace(line, `  ${name}: ${value};`);
-  }, MODEL);
+  const [model, ...constants] = settings.split(' ');
+  const file = path.join(__dirname, `../test/model/${model}.m`);
+  return constants.reduce(
+    (text, setting) => {
+      const [, name, value] = /^(\w+)=(\w+)$/.exec(setting) ?? [];
+      const line = new RegExp(`^  ${name}: \\w+;`, 'm');
+      if (!line.test(text)) throw new Error(`${setting} is not NAME=VALUE for a constant of the model`);
+      return text.replace(line, `  ${name}: ${value};`);
+    },
+    fs.readFileSync(file, 'utf8'),
+  );
 }
 
 function must(folder, program, ...words) {

@@ -6,6 +6,7 @@
 --
 -- One step each: a handshake, a two-phase commit, a flushed write, and the notice of a lost link on both sides.
 -- Left out: bitmaps, unflushed writes, the read lease, taking back an unused UUID, forced commands, and a disk that is set back.
+-- membership.m has the changes of who votes.
 
 const
   NODES: 3;
@@ -14,6 +15,7 @@ const
   COPIES: 1;                -- quorum-minimum-redundancy
   UUIDS: 2;                 -- how many current UUIDs there can be. Faults are not counted
   REPLACES: true;           -- disks and whole machines are replaced by blank ones
+  MIGRATES: false;          -- a second node is promoted for a live migration, and writes once the first is demoted
 
   -- The rules. Switching one off plants a bug, which the check has to find.
   ROTATES: true;            -- a new current UUID comes before a write that a disk misses
@@ -29,17 +31,20 @@ const
   KEEPS_ONLY: true;         -- a tiebreaker keeps quorum, and never grants it
   OUTDATES_FAR: true;       -- a disk that reaches the Primary only through another node is outdated
   DOUBTS_ABSENCE: true;     -- a node that meets a peer while detached no longer has quorum alone
+  FOLLOWS: true;            -- a second Primary takes the first one's new UUID
 
 type
   Node: scalarset(NODES);
   Uuid: 0..UUIDS;           -- 0: none
   Count: 0..NODES;
-  Role: enum { Secondary, NeedsUuid, Announces, Writes };   -- the last three are a Primary's
+  Role: enum { Secondary, NeedsUuid, Announces, Writes, Standby };   -- all but the first are a Primary's
 
   Host: record
     hasDisk: boolean;       -- by configuration
     -- On the disk.
     current: Uuid;          -- 0: blank, Inconsistent or Outdated. Such data are never used again
+    outdatedAt: Uuid;       -- with MIGRATES: the UUID of an Outdated disk, which a diskless Primary can raise
+    wasFresh: boolean;      -- and whether that disk has the last flushed write
     alone: boolean;         -- the other disks are known to be out of play, and are no voters
     fresh: boolean;         -- it has the last flushed write. Only the invariants read this
     -- On the host's own storage.
@@ -165,33 +170,49 @@ begin
   for n: Node do if at[n].attached then at[n].quorum := quorumOfDisk(n); end; end;
   for n: Node do if !at[n].attached then at[n].quorum := quorumWithoutDisk(n); end; end;
   for n: Node do
-    if isPrimary(n) & !at[n].quorum then at[n].role := NeedsUuid; end;
+    if isPrimary(n) & at[n].role != Standby & !at[n].quorum then at[n].role := NeedsUuid; end;
     if isPrimary(n) | seesVote(n) then forgetMet(n); end;
   end;
 end;
 
 procedure discard(d: Node);
-begin at[d].current := 0; at[d].fresh := false; at[d].alone := false; end;
+begin
+  at[d].current := 0; at[d].fresh := false; at[d].alone := false;
+  at[d].outdatedAt := 0; at[d].wasFresh := false;
+end;
+
+-- The Primary p stops writing to d, which may have its current UUID.
+procedure leaveBehind(p: Node; d: Node);
+begin
+  if ROTATES & isPrimary(p) & at[p].role != Standby & near(p, d) & knows(d, at[p].exposed) then at[p].role := NeedsUuid; end;
+end;
+
+procedure outdate(d: Node);
+var before: Host;
+begin
+  before := at[d];
+  if before.current = 0 then return; end;
+  for p: Node do leaveBehind(p, d); end;
+  discard(d);
+  if MIGRATES then at[d].outdatedAt := before.current; at[d].wasFresh := before.fresh; end;
+end;
 
 -- Part of a two-phase commit.
 procedure outdateFarDisks();
 begin
   for p: Node do
     for d: Node do
-      if OUTDATES_FAR & isPrimary(p) & at[d].attached & !near(p, d) & reaches(p, d) & canWork(p) then discard(d); end;
+      if OUTDATES_FAR & isPrimary(p) & at[d].attached & !near(p, d) & reaches(p, d) & canWork(p) then outdate(d); end;
     end;
   end;
-end;
-
--- The Primary p stops writing to d, which may have its current UUID.
-procedure leaveBehind(p: Node; d: Node);
-begin
-  if ROTATES & isPrimary(p) & near(p, d) & knows(d, at[p].exposed) then at[p].role := NeedsUuid; end;
 end;
 
 procedure disconnect(n: Node; m: Node);
 begin
   leaveBehind(n, m); leaveBehind(m, n);
+  -- Of two Primaries that lose each other, one gives way.
+  if isPrimary(n) & at[m].role = Standby then at[m].role := Secondary; at[m].exposed := 0; end;
+  if isPrimary(m) & at[n].role = Standby then at[n].role := Secondary; at[n].exposed := 0; end;
   at[n].link[m] := false; at[m].link[n] := false;
 end;
 
@@ -268,6 +289,9 @@ ruleset n: Node do
     begin
       if isBehind(n, m) then discard(n); end;
       if isBehind(m, n) then discard(m); end;
+      -- The engine refuses or resyncs an Outdated disk that connects, by the rules above.
+      if at[n].outdatedAt != 0 then discard(n); end;
+      if at[m].outdatedAt != 0 then discard(m); end;
       at[n].link[m] := true; at[m].link[n] := true;
       if at[m].hasDisk & (DOUBTS_ABSENCE | at[n].attached) then at[n].alone := false; end;
       if at[n].hasDisk & (DOUBTS_ABSENCE | at[m].attached) then at[m].alone := false; end;
@@ -278,6 +302,7 @@ ruleset n: Node do
       & forall p: Node do isPrimary(p) & (near(p, m) | near(p, n)) -> near(p, n) & serves(m, p) end ==>
     begin
       if TARGET_STORES & knows(m, at[n].vote) then at[n].vote := at[m].current; end;
+      discard(n);
       at[n].current := at[m].current; at[n].fresh := at[m].fresh; settle();
     end;
   end;
@@ -290,8 +315,12 @@ begin at[n].vote := u; forgetMet(n); settle(); end;
 
 ruleset n: Node; m: Node do
   rule "store-vote" near(n, m) & isPrimary(m) & at[m].quorum & at[n].vote != at[m].exposed
+    & (at[m].role != Standby | !exists q: Node do q != m & isPrimary(q) end)
     & (!upToDate(n) | at[n].current = at[m].exposed) ==>
-  begin store(n, at[m].exposed); end;
+  begin
+    if FOLLOWS & at[n].role = Standby then at[n].exposed := at[m].exposed; end;
+    store(n, at[m].exposed);
+  end;
 
   -- A refused handshake shows the peer's UUIDs all the same. One node at a time collects them, which keeps the model small.
   rule "meet" n != m & at[m].attached & !at[n].met[m] & !isPrimary(n) & (at[n].attached | !at[n].hasDisk | !OWN_DISK_COUNTS)
@@ -349,10 +378,33 @@ ruleset p: Node do
     copies := 0;
     for d: Node do
       at[d].fresh := at[d].fresh & serves(d, p);
+      at[d].wasFresh := false;
       if at[d].fresh then copies := copies + 1; end;
     end;
     assert copies >= COPIES "a write has the copies that quorum-minimum-redundancy asks for";
   end;
+end;
+
+-- Live migration -----------------------------------------------------------------------------------------------------
+
+ruleset p: Node; q: Node do
+  rule "second-primary" MIGRATES & !isPrimary(p) & (at[p].hasDisk | CLIENT) & at[p].quorum & at[p].link[q] & at[q].role = Writes
+    & canWork(q) & !exists x: Node do at[x].role = Standby end ==>
+  begin at[p].role := Standby; at[p].exposed := at[q].exposed; outdateFarDisks(); settle(); end;
+
+  rule "raised-by-client" isPrimary(p) & !at[p].attached & at[p].link[q] & at[q].attached & at[q].outdatedAt = at[p].exposed
+    & !exists x: Node do x != p & isPrimary(x) & reaches(q, x) end ==>
+  var before: Host;
+  begin
+    before := at[q];
+    discard(q);
+    at[q].current := before.outdatedAt; at[q].fresh := before.wasFresh; settle();
+  end;
+end;
+
+ruleset p: Node do
+  rule "hand-over" at[p].role = Standby & !exists q: Node do q != p & isPrimary(q) & reaches(p, q) end ==>
+  begin at[p].role := NeedsUuid; end;
 end;
 
 -- The last disk goes on ----------------------------------------------------------------------------------------------
