@@ -14,6 +14,12 @@ const differences = new Map([
   ['del-path r0 1 ipv4:1.2.3.4:7 ipv4:1.2.3.5:7', 'the real text speaks of a network namespace'],
   ['get-gi r0 1 0', 'after a first attach the flag for an applied activity log stays until the next change'],
   ['show-gi r0 1 0', 'the same'],
+  [
+    'wait-connect-resource r0 --wfc-timeout=1',
+    'a wait for a StandAlone connection fails (docs/differences.md)',
+  ],
+  ['wait-connect-connection r0 1 --wfc-timeout=1', 'the same'],
+  ['wait-sync-volume r0 1 0 --wfc-timeout=1', 'the same'],
 ]);
 
 interface Case {
