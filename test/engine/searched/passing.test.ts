@@ -611,6 +611,11 @@ test.each([
     'ping-timeout 2; lag b c 31 data,; crash a,; crash c, 250 ms; write,; reaches c peer-disk b DUnknown and c role Primary; crash b',
   ],
   [
+    'Drop a paused resync from an Inconsistent disk when another one has ended',
+    'three-disks-client',
+    'load; throttle 1; kill b; up b; unplug a d; wait; cut b c; heal b c; reaches a disk Inconsistent and b replication a PausedSyncT and b replication c SyncTarget; unthrottle',
+  ],
+  [
     'End a resync soon after its source reaches the Primary again',
     'two-disks-client',
     'down b; idle; hold c a, until change 2; up b; wait; reaches b disk Inconsistent and c role Primary; busy',
