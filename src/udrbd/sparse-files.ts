@@ -4,6 +4,7 @@ import path from 'node:path';
 import { fromBytes } from '../language/characters';
 import { type Cluster } from './cluster';
 import { fileBytes } from './log-size';
+import { fileSystemOf } from '../control/program/file-system-of';
 import { loadFile, mainConfigFile } from './read-cluster';
 
 export const roughSize = (bytes: number): string =>
@@ -44,8 +45,10 @@ export function sparseWarning(disk: string, size = 0): string | undefined {
   const folder = own === undefined ? nearestFolder(disk) : disk;
   const others = loadFile(mainConfigFile())
     .config.resources.flatMap(({ me }) => me?.volumes ?? [])
-    .flatMap((volume) => statusOf(fromBytes(volume.disk ?? '')) ?? [])
-    .filter((other) => other.isFile() && other.dev === statusOf(folder)?.dev && other.ino !== own?.ino);
+    .map((volume) => fromBytes(volume.disk ?? ''))
+    .filter((other) => fileSystemOf(other) === fileSystemOf(folder))
+    .flatMap((other) => statusOf(other) ?? [])
+    .filter((other) => other.isFile() && (other.dev !== own?.dev || other.ino !== own.ino));
   const promised = [{ size: Math.max(size, own?.size ?? 0), blocks: own?.blocks ?? 0 }, ...others]
     .map((file) => Math.max(0, file.size - 512 * file.blocks))
     .reduce((sum, bytes) => sum + bytes);

@@ -1,5 +1,6 @@
 /** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
+import { blockDeviceUnder } from '../../control/program/file-system-of';
 import { BLOCK_SIZES } from '../../control/contract/option-refusals';
 import { type Disk } from '../../engine/ports';
 import { onlyTargetOf } from '../../system/device-mapper';
@@ -120,7 +121,8 @@ export async function isMapperSuspended(disk: string, sysfs = '/sys'): Promise<b
   const stat = await fs.promises.stat(disk).catch(() => undefined);
   if (stat === undefined) return false;
   const { major, minor } = deviceNumbers(stat.isBlockDevice() ? stat.rdev : stat.dev);
-  return hasSuspendedLayer(`${sysfs}/dev/block/${major}:${minor}`);
+  const below = stat.isBlockDevice() ? undefined : blockDeviceUnder(disk);
+  return hasSuspendedLayer(`${sysfs}/dev/block/${below ?? `${major}:${minor}`}`);
 }
 async function hasSuspendedLayer(folder: string): Promise<boolean> {
   if ((await attribute(`${folder}/dm/suspended`)) === '1') return true;

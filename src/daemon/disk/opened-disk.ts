@@ -7,6 +7,7 @@ import { promisify } from 'node:util';
 import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
 import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type SeekWaiter } from '../../engine/ports';
 import { fileSystemSpaceOf, knownLinksOf, knownSizeOf, seek } from '../../system/file-calls';
+import { fileSystemOf } from '../../control/program/file-system-of';
 import { type InputQueue } from '../network/input-queue';
 import { type ThreadCalls } from './disk-calls';
 import { type DiskErrorLog } from './disk-error-log';
@@ -96,6 +97,7 @@ export abstract class OpenedDisk implements Disk {
       },
     });
   }
+  private fileSystem: number | undefined;
   /** Empty for a block device, and where the file system does not tell. */
   async space(): Promise<readonly FileSpace[]> {
     const { fd, geometry } = this.file;
@@ -105,7 +107,8 @@ export abstract class OpenedDisk implements Disk {
     const room = await fileSystemSpaceOf(fd);
     this.end();
     if (stat === undefined || room === undefined) return [];
-    return [{ path: this.path, fileSystem: stat.dev, unallocated: unallocatedIn(stat), ...room }];
+    this.fileSystem ??= fileSystemOf(`/proc/self/fd/${fd}`) ?? stat.dev;
+    return [{ path: this.path, fileSystem: this.fileSystem, unallocated: unallocatedIn(stat), ...room }];
   }
   /** Whether the file was shortened. Before a write, and after a read. */
   protected lookForCut(): boolean {

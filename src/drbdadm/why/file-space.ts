@@ -1,6 +1,7 @@
 /** The free space below disks that are files, as the command sees it. */
 import fs from 'node:fs';
 import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
+import { fileSystemOf } from '../../control/program/file-system-of';
 
 /** Empty for a block device, and for what cannot be looked at: other findings tell that. */
 export function fileSpace(path: string): readonly FileSpace[] {
@@ -11,7 +12,7 @@ export function fileSpace(path: string): readonly FileSpace[] {
     return [
       {
         path,
-        fileSystem: stat.dev,
+        fileSystem: fileSystemOf(path) ?? stat.dev,
         unallocated: unallocatedIn(stat),
         free: bavail * bsize,
         total: blocks * bsize,

@@ -4,7 +4,7 @@ import path from 'node:path';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { type DeviceOpener, openerName } from '../../control/contract/openers';
 import { listed } from '../../control/diagnosis/finding';
-import { blockDeviceAt } from '../../system/device-files';
+import { blockDeviceUnder, deviceBelow, mountIdOf } from '../../control/program/file-system-of';
 import { readMounts } from '../../system/mount-table';
 import { SetupError } from '../setup-error';
 
@@ -48,13 +48,14 @@ function filesBelow(block: string): readonly string[] {
   return slaves.flatMap((slave) => filesBelow(`${folder}/slaves/${slave}`));
 }
 
+const filesOn = (device: string | undefined): readonly string[] =>
+  device === undefined ? [] : filesBelow(`/sys/dev/block/${device}`);
+
 /** As the process with that folder in /proc sees them. */
 function mounts(proc = '/proc/self'): readonly Mount[] {
-  return readMounts(proc).map(({ id, device: number, point, source }) => {
-    const device = number.startsWith('0:')
-      ? source.startsWith('/') && (blockDeviceAt(`${proc}/root${source}`) ?? blockDeviceAt(source))
-      : number;
-    return { id, point, number, files: device ? filesBelow(`/sys/dev/block/${device}`) : [] };
+  return readMounts(proc).map((mount) => {
+    const { id, point, device: number } = mount;
+    return { id, point, number, files: filesOn(deviceBelow(mount, `${proc}/root`)) };
   });
 }
 
@@ -75,8 +76,7 @@ function openMount(proc: string, { id, point }: Mount): number | undefined {
   const { O_RDONLY, O_DIRECTORY } = fs.constants;
   const fd = attempt(() => fs.openSync(`${proc}/root${point}`, O_RDONLY | O_DIRECTORY));
   if (fd === undefined) return undefined;
-  if (/^mnt_id:\s*(\d+)/m.exec(fs.readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))?.[1] === String(id))
-    return fd;
+  if (mountIdOf(fd) === id) return fd;
   fs.closeSync(fd);
   return undefined;
 }
@@ -139,11 +139,7 @@ export function fileSystemsOn(runDirectory: string, wanted: readonly number[]): 
   });
 }
 
-function filesUnder(folder: string): readonly string[] {
-  const real = path.join(fs.realpathSync(folder), '/');
-  const above = mounts().filter(({ point }) => real.startsWith(path.join(point, '/')));
-  return above.toSorted((a, b) => a.point.length - b.point.length).at(-1)?.files ?? [];
-}
+const filesUnder = (folder: string): readonly string[] => filesOn(blockDeviceUnder(folder));
 
 export const isOnOwnDevice = (folder: string): boolean => filesUnder(folder).length > 0;
 

@@ -2,6 +2,8 @@
 import fs from 'node:fs';
 import { say } from '../../lab/say';
 import { type Cluster, listed, type Manager } from '../cluster';
+import { blockDeviceAt } from '../../system/device-files';
+import { blockDeviceUnder } from '../../control/program/file-system-of';
 import { SetupError } from '../setup-error';
 import { resourceTarget, scrubTimer } from '../systemd-names';
 import { type Action, actionIf } from './action';
@@ -27,13 +29,8 @@ const NEEDED: Readonly<Record<Manager, Readonly<Record<string, string>>>> = {
 const hasUnit = (unit: string): boolean => ask('systemctl', 'cat', unit) !== undefined;
 
 export function isMountedHere({ cluster: { mount }, me }: Joining): boolean {
-  const device = fs.statSync(deviceOf(me), { throwIfNoEntry: false });
-  return (
-    mount !== undefined &&
-    device !== undefined &&
-    fs.existsSync(mount) &&
-    fs.statSync(mount).dev === device.rdev
-  );
+  const device = blockDeviceAt(deviceOf(me));
+  return mount !== undefined && device !== undefined && blockDeviceUnder(mount) === device;
 }
 
 function checkNeeds(joining: Joining): void {
