@@ -1,11 +1,12 @@
 'use strict';
 /*
  * udrbd backup and udrbd scrub on two hosts whose disks are files in FOLDER, which should be on a real disk:
- *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes|incremental] [--job backup|scrub]
+ *   node bench/backup.cjs [--disk /var/tmp] [--gibibytes 2] [--rounds 3] [--seconds 2] [--only speed|application|holes|incremental|rollback] [--job backup|scrub]
  * A backup against nbdcopy from the bare file, both from a cold cache to stable storage; a scrub against dd on both copies at
  * once; fio on the Primary alone, during backups from the Secondary and during scrubs; and a disk of 1 TiB that is nearly all
  * holes. Medians of rounds that take turns, and the range of the rounds' ratios. Needs fio and nbdcopy, and takes about two minutes.
  * `--only incremental --gibibytes 50` has the three targets of incremental backups, and needs qemu-utils and 2.1 times that space.
+ * `--only rollback --gibibytes 24` compares going back after 1 % has changed with a whole restore, and needs the same.
  */
 const { execFileSync, spawn } = require('node:child_process');
 const fs = require('node:fs');
@@ -262,6 +263,41 @@ function trackingMemory() {
   row('memory for tracking 1 TiB', `${Math.round(more)} MiB`, '', `at most 32: ${verdict(more <= 32)}`);
 }
 
+/** Only alpha has a disk. It takes the point, so it knows what changes afterwards. */
+function rollbackSpeed() {
+  const onAlpha = (...words) => secondsOf('env', `UDRBD_RUN_DIR=${directory}/alpha/run`, udrbd, ...words);
+  const restore = (...options) => {
+    for (const name of fs.readdirSync(chain))
+      run('dd', `if=${path.join(chain, name)}`, 'iflag=nocache', 'count=0');
+    return onAlpha('restore', '--yes', ...options, 'r0', chain);
+  };
+  lab('exec', 'beta', 'drbdadm', 'detach', 'r0');
+  fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
+  onAlpha(...backupWords, chain, '--incremental');
+  const whole = restore('--whole');
+  const hundredth = `--io_size=${Math.ceil(Number(values.gibibytes) * 10.24)}m`;
+  for (const size of ['1m', '64k', '8k']) {
+    onAlpha(...backupWords, chain, '--incremental');
+    fio(
+      '--rw=randwrite',
+      '--randrepeat=0',
+      `--bs=${size}`,
+      '--iodepth=32',
+      '--refill_buffers',
+      hundredth,
+      '--end_fsync=1',
+    );
+    const seconds = restore();
+    const share = `${(seconds / whole).toFixed(3)}; at most 0.05: ${verdict(seconds / whole <= 0.05)}`;
+    row(
+      `going back, 1 % changed in pieces of ${size}`,
+      `${seconds.toFixed(2)} s`,
+      `whole, ${values.gibibytes} GiB: ${whole.toFixed(1)} s`,
+      share,
+    );
+  }
+}
+
 async function incremental() {
   await withLab(`${values.gibibytes}G`, incrementalSpeed);
   fs.rmSync(chain, { recursive: true });
@@ -282,6 +318,7 @@ async function main() {
       await application('4k write, depth 32', '--iodepth=32', '--fsync=256');
     });
   if (values.only === 'incremental') await incremental();
+  if (values.only === 'rollback') await withLab(`${values.gibibytes}G`, rollbackSpeed);
   if (isWanted('holes')) await withLab('1024G', holes);
 }
 

@@ -38,6 +38,7 @@ const LONG_FILES = [
   'test/drbdsetup/scripts-of-drbd-utils.test.ts',
   'test/e2e/backup-chain.test.ts',
   'test/e2e/backup-checks.test.ts',
+  'test/e2e/backup-success.test.ts',
   'test/e2e/backup.test.ts',
   'test/e2e/bad-input.test.ts',
   'test/e2e/block-device.test.ts',

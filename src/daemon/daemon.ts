@@ -239,6 +239,8 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       withBackups(
         layers.wrap(files),
         trackerFinder(() => host, directory, queue, log),
+        directory,
+        queue,
       ),
     namespaces.namespaceOf,
     directory,

@@ -2,6 +2,7 @@
  * apply-al (metadata.md 6.4): what the activity log had active when the node went down is out of sync.
  * Order on disk: bitmap, activity log, superblock, each on stable storage before the next. Repeating it is harmless.
  */
+import fs from 'node:fs';
 import {
   AL_BLOCK_BYTES,
   AL_MAGIC,
@@ -32,10 +33,31 @@ interface LogState {
 }
 
 export function applyAl(tool: Tool): number {
+  const putTimeBack = timeKeeperOf(tool.deviceName);
   const md = openMetaData(tool);
   const status = md.found === 'valid' ? apply(tool, md) : noMetaData(tool);
   closeMetaData(tool, md);
+  putTimeBack();
   return status;
+}
+
+/** This precedes every attach. The daemon would take a new time of modification for a write to the data, and end change tracking. */
+function timeKeeperOf(file: string): () => void {
+  const before = tolerating(() => fs.statSync(file));
+  return () =>
+    tolerating(() => {
+      if (before?.isFile() === true && fs.statSync(file).mtimeMs !== before.mtimeMs)
+        fs.utimesSync(file, before.atimeMs / 1000, before.mtimeMs / 1000);
+    });
+}
+
+/** Only a file's owner may set its time. At worst the next backup is a full one. */
+function tolerating<Result>(call: () => Result): Result | undefined {
+  try {
+    return call();
+  } catch {
+    return undefined;
+  }
 }
 
 function noMetaData(tool: Tool): number {

@@ -197,7 +197,10 @@ withQemu(
   async () => {
     await fill(10, 2);
     await point('good', everything);
-    const restore = new Script('alpha', 'mkfifo stream; exec udrbd restore --yes r0/0 stream');
+    const restore = new Script(
+      'alpha',
+      'mkfifo stream; exec udrbd restore --yes --without-checksum r0/0 stream',
+    );
     const feeder = new Script(
       'alpha',
       'until [ -p stream ]; do sleep 0.01; done; { head -c 3M full-good; read _; } > stream',
@@ -210,7 +213,7 @@ withQemu(
     await fails(
       'beta',
       'udrbd backup r0/0 chain --incremental --keep 1',
-      /No point is given up[^]*A restore of r0\/0 on beta has not finished[^]*was written, but is of no use/,
+      /No point is given up[^]*was written, but is of no use/,
     );
     const advice = /is of no use: it was taken while a restore[^]*latest good \w+ is chain.000001/;
     await fails('alpha', 'udrbd restore --yes r0/0 chain', advice);

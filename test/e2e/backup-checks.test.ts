@@ -34,9 +34,10 @@ test('a file describes itself, and is checked before a byte is written', async (
   await fails('alpha', 'truncate -s 8M file; udrbd restore --yes r0/0 file', /file is cut off/);
   expect(lab.onDisk('alpha', 1)).toEqual([2]);
   await succeeds('alpha', 'udrbd restore --yes --unchecked r0/0 file', /is restored. Note: file is cut off/);
+  await fails('alpha', 'udrbd restore --yes r0/0 <(cat file)', /raw stream without a checksum/);
   await succeeds(
     'alpha',
-    'udrbd restore --yes r0/0 - < file',
+    'udrbd restore --yes --without-checksum r0/0 - < file',
     /is restored. Note: could not check.* it is CUT OFF/,
   );
   await fails('alpha', 'udrbd backup --check - < file', /could not check/);
@@ -106,7 +107,8 @@ test.each([
   const contents = [Buffer.alloc(3 * MiB, 8), Buffer.alloc(MiB), Buffer.alloc(2 * MiB, 8)];
   fs.writeFileSync(path.join(folder, 'file'), Buffer.concat(contents));
   await fill(5, 6);
-  const script = '{ head -c 5M file; read _; tail -c 1M file; } | udrbd restore --yes r0/0 -';
+  const script =
+    '{ head -c 5M file; read _; tail -c 1M file; } | udrbd restore --yes --without-checksum r0/0 -';
   const restore = new Script('alpha', script);
   await until('five pieces are written', () => {
     const blocks = lab.onDisk('alpha', (5 * MiB) / BLOCK);
@@ -117,7 +119,7 @@ test.each([
   await restore.ends(1, /restore FAILED: r0\/0 does not give back what was written/);
   expect(lab.onDisk('alpha', 1)).toEqual([0]);
 
-  await fails('beta', 'udrbd backup r0/0 half', /Repeat the restore[^]*half was written, but is of no use/);
+  await fails('beta', 'udrbd backup r0/0 half', /half was written, but is of no use.*Repeat the restore/);
   await fails('beta', 'udrbd backup --check half', /half is of no use/);
   await fails('alpha', 'udrbd restore --yes r0/0 half', /half is of no use.*--unchecked/);
 });
@@ -170,15 +172,22 @@ withPrograms('nbdcopy', 'qemu-io')('a command that leaves data unread has made n
   await succeeds('beta', 'udrbd backup r0/0 -- qemu-img convert -O qcow2 {} converted');
 });
 
-test('damage that a scrub has found is named, and travels with the backup', async () => {
+test('damage that a scrub has found is saved only on purpose, and travels with the backup', async () => {
   await fill(7, 1);
   await succeeds('beta', `${flip('"$UDRBD_RUN_DIR/../disk"', 12288)}; udrbd scrub r0/0; [ $? = 2 ]`);
+  await fails('beta', 'udrbd backup r0/0 file', /scrub has found damage.*--as-is. file was not written/);
   await succeeds(
     'beta',
-    'udrbd backup r0/0 file',
+    'udrbd backup --as-is r0/0 file',
     /scrub has found damage in r0\/0 on beta[^]*may be DAMAGED/,
   );
-  await succeeds('alpha', 'udrbd restore --dry-run r0/0 file', /Warning: when file was taken: A scrub/);
+  await fails('beta', 'udrbd backup --check file', /file was taken of damaged data/);
+  await fails('alpha', 'udrbd restore --yes r0/0 file', /taken of damaged data.*--unchecked/);
+  await succeeds(
+    'alpha',
+    'udrbd restore --dry-run --unchecked r0/0 file',
+    /Warning: when file was taken: A scrub/,
+  );
   // Other bytes: with those of one copy on both disks, the write would look like a resync, which ends no finding.
   await fill(9, 1);
   await succeeds('beta', 'udrbd scrub r0/0');

@@ -87,7 +87,11 @@ test('a restore brings back every volume on every node, and refuses what would l
   await fails('alpha', 'udrbd restore --yes r0 all*', /r0 is in use on alpha by /);
   await user.close();
   expect(lab.onDisk('alpha', 1)).toEqual([5]);
-  await fails('alpha', 'head -c 3000001 all*/0.img | udrbd restore --yes r0/0 -', /partly overwritten/);
+  await fails(
+    'alpha',
+    'head -c 3000001 all*/0.img | udrbd restore --yes --without-checksum r0/0 -',
+    /partly overwritten/,
+  );
   expect(lab.onDisk('alpha', 1)).toEqual([0]);
   await succeeds('alpha', 'udrbd restore r0 all* <<< yes', /r0 is restored/);
   await succeeds('beta', 'udrbd backup r0 again && diff -r -x backup.json all* again');
@@ -143,7 +147,11 @@ test('the losing side of a split brain is saved, and called what it is', async (
   await lab.drbdadm('beta', 'disconnect', 'r0');
   await lab.drbdadm('beta', 'outdate', 'r0');
   await lab.fill('alpha', 0, 10);
-  await succeeds('beta', 'udrbd backup r0/0 old', /Outdated, not connected to alpha.* may have newer data/);
+  await succeeds(
+    'beta',
+    'udrbd backup --as-is r0/0 old',
+    /Outdated, not connected to alpha[^]* may have newer data/,
+  );
   expect(image('old')[0]).toBe(9);
   await lab.drbdadm('beta', 'invalidate', '--force', 'r0/0');
   await succeeds(

@@ -156,7 +156,9 @@ test('split brain: who has what, and whose changes are lost', async () => {
     /on beta, if its changes are to be LOST: \$ (.*? --discard-my-data r0:alpha) once nothing/.exec(
       there,
     )?.[1];
-  expect(there).toMatch(/on beta: udrbd backup r0 r0-beta.backup on beta, if its changes are to be LOST/);
+  expect(there).toMatch(
+    /on beta: udrbd backup --as-is r0 r0-beta.backup on beta, if its changes are to be LOST/,
+  );
   await cluster.run(1, 'sh', '-c', lost ?? 'false');
   await drbdadm(0, 'connect', 'r0');
   for (const index of [0, 1]) await untilWhy(index, 'r0', WELL);

@@ -29,7 +29,7 @@ export type BackupRequest =
       readonly inconsistent: boolean;
       /** The key of its scratch process. */
       readonly scratch: string;
-      /** Offer the changes since a checkpoint, by volume; for a volume without an entry, since the latest. */
+      /** Offer the changes since a checkpoint, by volume. */
       readonly since?: Readonly<Record<number, string>> | undefined;
       /** Make the moment a checkpoint of this name. */
       readonly checkpoint?: string | undefined;

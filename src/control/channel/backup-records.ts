@@ -9,6 +9,10 @@ export type BackupTimes = (resource: string, volume: number) => number | undefin
 const folderOf = (runDirectory: string): string => path.join(stateFolderOf(runDirectory), 'backups');
 const nameOf = (resource: string, volume: number): string => `${encodeURIComponent(resource)}.${volume}`;
 
+/** Of udrbd/backup/memory.ts. */
+export const backupMemoryFolder = (runDirectory: string, resource: string): string =>
+  path.join(stateFolderOf(runDirectory), 'backup-memory', `${encodeURIComponent(resource)}.d`);
+
 /** Without a time, only the attempt. Throws what the file system throws. */
 export function recordBackup(runDirectory: string, resource: string, volume: number, time?: number): void {
   const file = path.join(folderOf(runDirectory), nameOf(resource, volume));
@@ -21,6 +25,7 @@ export function recordBackup(runDirectory: string, resource: string, volume: num
 /** So that no alert asks for backups that are not wanted any more. */
 export function forgetBackups(runDirectory: string, resource: string): void {
   const folder = folderOf(runDirectory);
+  fs.rmSync(backupMemoryFolder(runDirectory, resource), { recursive: true, force: true });
   for (const name of fs.existsSync(folder) ? fs.readdirSync(folder) : [])
     if (name === nameOf(resource, Number(path.extname(name).slice(1)))) fs.rmSync(path.join(folder, name));
 }

@@ -77,7 +77,7 @@ function splitBrain(subject: Case, peers: readonly ConnectionSnapshot[]): Findin
     meaning:
       `${host} and ${names} were both written to while they were disconnected${lost === undefined ? '' : `, since ${clock(lost.at)}`}. ` +
       'Each side has changes that the other lacks, so they do not replicate until you choose whose changes to discard.',
-    data: `${changed} were changed here and not on ${names}. Run '${drbdadm('why', resource.name)}' on ${names} to see how much was changed there. Look at both before you choose, and save what you want to keep${subject.facts === undefined ? '' : " with 'udrbd backup'"}.`,
+    data: `${changed} were changed here and not on ${names}. Run '${drbdadm('why', resource.name)}' on ${names} to see how much was changed there. Look at both before you choose, and save what you want to keep${subject.facts === undefined ? '' : " with 'udrbd backup --as-is'"}.`,
     steps: stepsOut(subject, peers, {
       where: `${host}, if its changes are to be LOST`,
       command,

@@ -9,7 +9,9 @@ type Backups = NonNullable<Step['saveFirst']>;
 
 function backupsOf(resource: string, host: string, disks: Disks): Backups {
   const backup = (name: string, of: Disks): Backups[number] => {
-    const flags = of.some(({ info }) => info.disk === DiskState.Inconsistent) ? ['--inconsistent'] : [];
+    const flags = of.some(({ info }) => info.disk === DiskState.Inconsistent)
+      ? ['--inconsistent']
+      : ['--as-is'];
     return { host, command: udrbd('backup', ...flags, name, `${name}-${host}.backup`.replaceAll('/', '-')) };
   };
   const readable = disks.filter(

@@ -1,8 +1,10 @@
 /** The disk as the engine gets it. It shows changes to their tracker, and during a backup it sends changes on a detour. */
 import { type Disk, type Disks, type DiskWaiter, Errno, type ErrnoCode } from '../../engine/ports';
 import { DiskInFront } from '../disk/disk-in-front';
+import { type InputQueue } from '../network/input-queue';
 import { type ChangeTracker } from './tracking/change-tracker';
-import { type TrackerFinder } from './tracking/trackers';
+import { DetachedWrites } from './tracking/detached-writes';
+import { minorIn, type TrackerFinder } from './tracking/trackers';
 
 export type Changes = Pick<Disk, 'write' | 'discard' | 'zeroOut'>;
 
@@ -19,6 +21,9 @@ export class BackupDisk extends DiskInFront {
   private whenIdle: (() => void) | undefined;
   private isAbandoned = false;
   private found: ChangeTracker | undefined;
+  onCheckpoint = (): void => undefined;
+  /** Told when nothing is written any more. `done` is undefined if the disk was abandoned. */
+  onEnd = (done?: () => void): void => done?.();
 
   constructor(
     readonly below: Disk,
@@ -86,6 +91,7 @@ export class BackupDisk extends DiskInFront {
 
   override abandon(waiter: DiskWaiter): void {
     this.isAbandoned = true;
+    this.onEnd();
     this.found?.close(() => undefined);
     this.detour?.onDiskGone();
     this.below.abandon({
@@ -97,22 +103,48 @@ export class BackupDisk extends DiskInFront {
   }
   override close(waiter: DiskWaiter): void {
     this.detour?.onDiskGone();
+    const closed: DiskWaiter = { onDiskDone: (error) => this.onEnd(() => waiter.onDiskDone(error)) };
     const close = (): void => {
-      if (this.own.size === 0 || this.isAbandoned) this.below.close(waiter);
-      else this.whenIdle = () => this.below.close(waiter);
+      if (this.own.size === 0 || this.isAbandoned) this.below.close(closed);
+      else this.whenIdle = () => this.below.close(closed);
     };
     if (this.found === undefined) close();
     else this.found.close(close);
   }
 }
 
-export const withBackups = (disks: Disks, findTracker: TrackerFinder): Disks => ({
-  open: (path, claim, waiter) =>
-    disks.open(path, claim, {
-      onDiskOpened: (disk) => waiter.onDiskOpened(new BackupDisk(disk, (own) => findTracker(claim, own))),
-      onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
-    }),
-});
+export function withBackups(
+  disks: Disks,
+  findTracker: TrackerFinder,
+  directory: string,
+  queue: InputQueue,
+): Disks {
+  /** Minors whose data disk is open. That is opened before the disk of external meta-data. */
+  const watched = new Set<number>();
+  const watch = (disk: BackupDisk, minor: number): Promise<void> => {
+    const writes = new DetachedWrites(directory, minor, disk.path);
+    watched.add(minor);
+    disk.onEnd = (done) => {
+      disk.onEnd = (later) => later?.();
+      watched.delete(minor);
+      if (done === undefined) writes.abandon();
+      else void writes.detached().then(() => queue.input(done));
+    };
+    disk.onCheckpoint = () => writes.tracked();
+    return writes.attached();
+  };
+  return {
+    open: (path, claim, waiter) =>
+      disks.open(path, claim, {
+        onDiskOpened: (below) => {
+          const [disk, minor] = [new BackupDisk(below, (own) => findTracker(claim, own)), minorIn(claim)];
+          if (minor === undefined || watched.has(minor)) waiter.onDiskOpened(disk);
+          else void watch(disk, minor).then(() => queue.input(() => waiter.onDiskOpened(disk)));
+        },
+        onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
+      }),
+  };
+}
 
 export const belowBackups = (disk: Disk | undefined): Disk | undefined =>
   disk instanceof BackupDisk ? disk.below : disk;

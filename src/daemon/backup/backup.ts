@@ -195,6 +195,7 @@ export class Backup {
     const { disk, old } = volume.copier;
     if (since === undefined || disk.tracker === undefined) return;
     volume.tracking = 'asked';
+    if (checkpoint !== undefined) disk.onCheckpoint();
     void disk.tracker
       .cut({ size: old.size, since: since[volume.volume], checkpoint, settled: this.settled })
       .then((tracking) => (volume.tracking = tracking));

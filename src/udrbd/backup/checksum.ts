@@ -53,6 +53,9 @@ export class Checksum {
   remove(offset: number, bytes: Uint8Array): void {
     this.add(offset, bytes, -1);
   }
+  subtract({ sums }: Checksum): void {
+    this.sums.set(this.sums.map((sum, lane) => sum - (sums[lane] ?? 0)));
+  }
   get text(): string {
     return PREFIX + [...this.sums].map((sum) => sum.toString(16).padStart(8, '0')).join('');
   }

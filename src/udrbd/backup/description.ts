@@ -4,6 +4,7 @@ import { errorCode, errorText } from '../../control/program/system-error';
 import { SetupError } from '../setup-error';
 import { CHECKSUM_FORM } from './checksum';
 import { type Contents } from './contents';
+import { isDamage } from './flaws';
 
 export const FORMAT = { format: 'udrbd-backup', version: 1 } as const;
 /** In a folder or an archive. */
@@ -41,6 +42,12 @@ export interface Description {
 export const descriptionText = (description: Description): string =>
   `${JSON.stringify({ ...FORMAT, ...description }, undefined, 2)}\n`;
 
+/** What was known to be wrong with the data that the image `name` was taken of. */
+export const damageIn = (volume: VolumeDescription | undefined, name: string): readonly string[] =>
+  (volume?.warnings ?? [])
+    .filter(isDamage)
+    .map((warning) => `${name} was taken of damaged data: ${warning.replace(/\.$/, '')}`);
+
 export const originOf = ({ resource, host, time }: Description): string =>
   `${resource} on ${host} at ${time.replace(/T(.{8}).*/, ' $1 UTC')}`;
 
@@ -56,6 +63,7 @@ function isVolume(value: unknown, needsChecksum: boolean): boolean {
     [volume, size, sectorSize].every(isCount) &&
     isText(fieldsOf(contents).text) &&
     Array.isArray(warnings) &&
+    warnings.every(isText) &&
     (!needsChecksum || (isText(checksum) && CHECKSUM_FORM.test(checksum))) &&
     (link === undefined || (isText(checkpoint) && isCount(fileBytes)))
   );

@@ -12,6 +12,8 @@ export interface Destination {
   commit(moment: Moment): Promise<void>;
   /** Instead of `commit`, or after that has failed; `read` may still be at work. Says what is left. */
   abort(): Promise<string>;
-  /** After `commit`. `isSound`: no damage of the disk is known. If it throws, the backup does not count as good. */
+  /** After `commit`. `isSound`: the data are current, and no damage is known. If it throws, the backup does not count as good. */
   afterwards?(isSound: boolean): Promise<void>;
+  /** Last, whatever has happened. */
+  close?(): Promise<void>;
 }

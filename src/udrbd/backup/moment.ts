@@ -6,6 +6,7 @@ import { trustedSocketExists } from '../../control/channel/run-directory';
 import { SetupError } from '../setup-error';
 import { describeMoment } from './describe-moment';
 import { type Description } from './description';
+import { flawsOf } from './flaws';
 import { startScratch } from './scratch-process';
 import { type Subject } from './subject';
 
@@ -18,11 +19,16 @@ export type Wishes = Pick<
   'since' | 'checkpoint' | 'watchesReads'
 >;
 
+/** No record of changes reaches back to it. */
+export const NO_CHECKPOINT = 'none';
+
 export const newCheckpoint = (): string => randomBytes(8).toString('hex');
 
 export class Moment {
   time = new Date();
   readonly images: ImageFacts[] = [];
+  /** Sentences, by volume (flaws.ts). */
+  readonly flaws = new Map<number, readonly string[]>();
   private readonly line: JobLine<BackupRequest>;
   private onAnswer: (type: 'begun' | 'whole') => void = () => undefined;
   private onFailed: (reason: string) => void = () => undefined;
@@ -74,9 +80,16 @@ export class Moment {
       'begun',
     );
   }
+  /** Right after `begin`. */
+  async lookForFlaws(): Promise<void> {
+    const { subject } = this;
+    const [resource = subject.resource] = await subject.control.dump(subject.resource.name);
+    for (const image of this.images)
+      this.flaws.set(image.volume, await flawsOf({ ...subject, resource }, image));
+  }
   /** Before anything is passed. */
   describe(): Promise<Description> {
-    return describeMoment(this.subject, this.images, this.time);
+    return describeMoment(this.subject, this.images, this.time, this.flaws);
   }
   /** The daemon need not keep what lies before `offset`. */
   pass(volume: number, offset: number): void {

@@ -10,7 +10,7 @@ const [READS_AS_ZEROS, ENOSPC] = [2, 28];
 /** A read is to be answered with one chunk. */
 const DO_NOT_FRAGMENT = 4;
 /** Bytes that one question for holes is about. */
-const LONGEST_LOOK = 2 ** 31;
+const [SHORTEST_LOOK, LONGEST_LOOK] = [1 << 20, 2 ** 31];
 const BLOCK = 4096;
 
 export interface Range {
@@ -169,6 +169,12 @@ export class NbdPipeline {
       if (next > at) yield { offset: at, length: next - at, isHole };
       at = Math.max(at, next);
     }
+  }
+  /** As `ranges`, but asking for holes pays only in long ones. */
+  worthwhileRanges(offset: number, length: number): AsyncIterable<Range> | Iterable<Range> {
+    return length < SHORTEST_LOOK
+      ? [{ offset, length, isHole: false }]
+      : this.ranges(offset, offset + length);
   }
   /** Afterwards the device is not open any more. */
   async close(): Promise<void> {

@@ -15,12 +15,10 @@ export interface ImageSink {
   take(range: Range, bytes: Uint8Array | undefined): Promise<void>;
 }
 
-/** Asking for holes pays only in long ranges. */
 async function* changedRanges(socket: string, image: NbdPipeline, since: string): AsyncGenerator<Range> {
   const bitmap = await NbdPipeline.open(socket, dirtyBitmap(since));
   for await (const { offset, length, flags } of bitmap.status())
-    if (flags !== 0)
-      yield* length < PIECE ? [{ offset, length, isHole: false }] : image.ranges(offset, offset + length);
+    if (flags !== 0) yield* image.worthwhileRanges(offset, length);
   await bitmap.close();
 }
 

@@ -1,25 +1,31 @@
-/** Reads a part of an NBD export, without its holes. */
-import { type NbdPipeline } from './nbd-pipeline';
+/** Reads parts of an NBD export, without its holes. */
+import { type NbdPipeline, type Range } from './nbd-pipeline';
 import { piecesOf, Window } from './pieces';
 import { Progress } from './progress';
 
-/** `name`: for the progress line. `take` gets the pieces in any order. */
+/** `name`: for the progress line. `parts` are in order. `take` gets the pieces in any order. */
 export async function readRanges(
   image: NbdPipeline,
   name: string,
   take: (offset: number, bytes: Uint8Array) => unknown,
-  start: number,
-  end: number,
+  parts: readonly Pick<Range, 'offset' | 'length'>[],
 ): Promise<void> {
-  const [window, progress] = [new Window(), new Progress(name, end - start)];
+  const total = parts.reduce((sum, { length }) => sum + length, 0);
+  const [window, progress] = [new Window(), new Progress(name, total)];
+  let before = 0;
+  const read = ({ offset, length }: Range, reached: number): Promise<void> =>
+    window.add(length, async (bytes) => {
+      await image.read(offset, bytes);
+      take(offset, bytes);
+      progress.reach(reached);
+    });
   try {
-    for await (const range of image.ranges(start, end))
-      for (const { offset, length } of range.isHole ? [] : piecesOf(range))
-        await window.add(length, async (bytes) => {
-          await image.read(offset, bytes);
-          take(offset, bytes);
-          progress.reach(offset - start);
-        });
+    for (const { offset, length } of parts) {
+      for await (const range of image.worthwhileRanges(offset, length))
+        for (const piece of range.isHole ? [] : piecesOf(range))
+          await read(piece, before + piece.offset - offset);
+      before += length;
+    }
     await window.drain();
   } finally {
     progress.end();

@@ -1,11 +1,8 @@
 /** What destinations on a file system share. */
 import fs from 'node:fs';
-import { reserveOf } from '../../control/channel/backup-line';
-import { fromBytes } from '../../language/characters';
-import { say } from '../../lab/say';
+import path from 'node:path';
+import { dropCleanPagesNow } from '../../system/file-calls-now';
 import { SetupError } from '../setup-error';
-import { minorsUnder } from './mounts';
-import { type Subject } from './subject';
 
 export function syncFolder(folder: string): void {
   const fd = fs.openSync(folder, 'r');
@@ -48,19 +45,31 @@ export class FlushedFile {
   }
 }
 
-const deviceOf = (file: string): number | undefined => fs.statSync(file, { throwIfNoEntry: false })?.dev;
+/** Whole or not at all. */
+export function replaceFile(file: string, text: string): void {
+  const next = `${file}.${process.pid}.new`;
+  try {
+    fs.writeFileSync(next, text, { mode: 0o600, flush: true });
+    fs.renameSync(next, file);
+  } finally {
+    fs.rmSync(next, { force: true });
+  }
+  syncFolder(path.dirname(file));
+}
 
-/** The result throws when `folder` is nearly full, if a backing disk is a file on the same file system. Warns of a folder on the resource. */
-export async function spaceWatch(subject: Subject, folder: string, name: string): Promise<() => void> {
-  const { control, resource } = subject;
-  if (minorsUnder(folder).some((minor) => resource.devices.some((device) => device.minor === minor)))
-    say(2, `Warning: ${name} is on ${resource.name} itself, and is lost with it.`);
-  const disks = (await control.dump()).flatMap(({ devices }) => devices.flatMap(({ disk }) => disk ?? []));
-  const own = deviceOf(folder);
-  if (!disks.some(({ backingDevice }) => deviceOf(fromBytes(backingDevice)) === own)) return () => undefined;
-  return () => {
-    const { bavail, blocks, bsize } = fs.statfsSync(folder);
-    if (bavail * bsize < reserveOf(blocks * bsize))
-      throw new SetupError(`the file system of ${name} is nearly full, and a backing disk needs the rest`);
-  };
+export const notStored = (name: string): SetupError =>
+  new SetupError(
+    `${name} does not give back what was written: its storage is full, or has refused or changed data`,
+  );
+
+/** The next read of a flushed file comes from the storage, not from this node's memory. */
+export function forgetCached(file: string): void {
+  const fd = fs.openSync(file, 'r');
+  dropCleanPagesNow(fd);
+  fs.closeSync(fd);
+}
+
+export function readUncached(file: string): string {
+  forgetCached(file);
+  return fs.readFileSync(file, 'utf8');
 }

@@ -1,6 +1,7 @@
 /** A backup as a sparse file with its description beside it, or a folder of them. It gets its name when it is whole and on stable storage. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { type ImageFacts } from '../../control/channel/backup-line';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { setOpenFlag } from '../../system/file-calls';
@@ -8,12 +9,16 @@ import { SetupError } from '../setup-error';
 import { chainAt } from './chain/chain';
 import { DESCRIPTION_NAME, isOfAnotherProgram, withChecksums, writeDescription } from './description';
 import { type Destination } from './destination';
+import { spaceWatch } from './disk-reserve';
 import { Guardian } from './guardian';
 import { type Moment } from './moment';
 import { type Range } from './nbd-pipeline';
 import { ALIGNMENT, runsIn } from './pieces';
 import { type ImageSink, readSummed } from './read-image';
-import { FlushedFile, spaceWatch, syncFolder } from './stable-files';
+import { readWhole } from './restore/check-image';
+import { openBackup } from './restore/stored-backup';
+import { FlushedFile, forgetCached, notStored, syncFolder } from './stable-files';
+import { requireMountedStorage } from './storage';
 import { imageName, type Subject } from './subject';
 
 const OTHER_FORMAT = /\.(qcow2?|vmdk|vdi|vhdx?|tar|tgz|gz|xz|zst|bz2|lz4|zip)$/i;
@@ -46,6 +51,7 @@ export class ToFile implements Destination {
     readonly name: string,
   ) {
     try {
+      requireMountedStorage(name);
       this.refuseExisting();
       this.partial = fs.mkdtempSync(`${path.resolve(name)}.partial-`);
     } catch (error) {
@@ -108,6 +114,7 @@ export class ToFile implements Destination {
       fs.fsyncSync(fd);
       fs.closeSync(fd);
     }
+    await this.readBack(images);
     syncFolder(this.partial);
     this.refuseExisting();
     const only = this.isFolder ? undefined : images[0];
@@ -118,6 +125,16 @@ export class ToFile implements Destination {
     );
     syncFolder(path.dirname(this.partial));
     await this.guardian.cleanUp();
+  }
+  private async readBack(images: readonly ImageFacts[]): Promise<void> {
+    const files = [DESCRIPTION_NAME, ...images.map(({ volume }) => imageName(volume))];
+    for (const file of files) forgetCached(path.join(this.partial, file));
+    const { description, images: stored } = await openBackup(this.partial);
+    for (const image of stored) {
+      const { size, checksum } = await readWhole({ ...image, name: `reading back ${this.name}` });
+      if (size !== image.described?.size || checksum !== image.described.checksum) throw notStored(this.name);
+    }
+    if (description === undefined) throw notStored(this.name);
   }
   async abort(): Promise<string> {
     await this.guardian.cleanUp();

@@ -9,7 +9,9 @@ import {
 import { say } from '../../lab/say';
 import { SetupError } from '../setup-error';
 import { type Destination } from './destination';
-import { type Moment, newCheckpoint, type Wishes } from './moment';
+import { whileDisksHaveRoom } from './disk-reserve';
+import { Memory } from './memory';
+import { type Moment, newCheckpoint, NO_CHECKPOINT, type Wishes } from './moment';
 import { NbdPipeline } from './nbd-pipeline';
 import { type Subject } from './subject';
 
@@ -20,6 +22,7 @@ const uriOf = (socket: string): string =>
   `nbd+unix:///?socket=${socket.split('/').map(encodeURIComponent).join('/')}`;
 
 export interface ProgramOptions {
+  readonly consumer?: string;
   readonly incremental?: boolean;
   readonly since?: string;
   readonly unchecked?: boolean;
@@ -42,6 +45,8 @@ export class ToProgram implements Destination {
   readonly name: string;
   private readonly words: readonly string[];
   private readonly variables: Record<string, string> = {};
+  /** By volume: the checkpoint of this consumer's last good backup. */
+  private readonly memory: Memory;
   private running: Started | undefined;
 
   constructor(
@@ -50,9 +55,12 @@ export class ToProgram implements Destination {
     private readonly options: ProgramOptions,
   ) {
     const { directory, devices, resource } = subject;
-    const { since } = options;
+    const { since, consumer } = options;
     const checkpoint = options.incremental === true ? newCheckpoint() : undefined;
-    const wanted = since === undefined ? [] : devices.map(({ volume }) => [volume, since] as const);
+    const who = consumer === undefined ? [process.cwd(), name, ...words] : consumer;
+    this.memory = new Memory(subject, ['consumer', who]);
+    const last = this.memory.read();
+    const wanted = devices.map(({ volume }) => [volume, since ?? last[volume] ?? NO_CHECKPOINT] as const);
     this.wishes = { since: Object.fromEntries(wanted), checkpoint, watchesReads: true };
     if (checkpoint !== undefined) this.variables['UDRBD_BACKUP_CHECKPOINT'] = checkpoint;
     this.name = name;
@@ -73,8 +81,14 @@ export class ToProgram implements Destination {
   private offerChanges({ volume, since, changesUnknown, untracked }: ImageFacts): void {
     const name = `${this.subject.resource.name}/${volume}`;
     if (untracked !== undefined) say(2, `${name}: the next backup will be a full one: ${untracked}.`);
-    if (since === undefined && this.options.since !== undefined)
-      say(2, `${name}: there is no dirty bitmap since ${this.options.since}: ${changesUnknown}.`);
+    const wanted = this.wishes.since?.[volume];
+    if (since === undefined && wanted !== NO_CHECKPOINT)
+      say(2, `${name}: there is no dirty bitmap since ${wanted}: ${changesUnknown}.`);
+    else if (since === undefined && this.options.incremental === true)
+      say(
+        2,
+        `${name}: there is no dirty bitmap, since this consumer has no good backup yet: see --consumer.`,
+      );
     if (since === undefined) return;
     this.variables[`UDRBD_BACKUP_BITMAP_${volume}`] = dirtyBitmap(since);
     if (this.subject.devices.length === 1) this.variables['UDRBD_BACKUP_BITMAP'] = dirtyBitmap(since);
@@ -91,15 +105,18 @@ export class ToProgram implements Destination {
 
   async read({ images }: Moment): Promise<void> {
     for (const image of images) this.offerChanges(image);
-    this.running = startProgram([this.name, ...this.words], {
-      stdio: 'inherit',
-      env: { ...process.env, ...this.variables },
-    });
-    const problem = await exitOf(this.running);
+    const env = { ...process.env, ...this.variables };
+    const problem = await whileDisksHaveRoom(this.subject, () =>
+      exitOf((this.running = startProgram([this.name, ...this.words], { stdio: 'inherit', env }))),
+    );
     if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
     if (this.options.unchecked !== true) for (const image of images) await this.checkRead(image);
   }
-  commit(): Promise<void> {
+  /** Only now are the changes used up. */
+  commit({ images }: Moment): Promise<void> {
+    const { checkpoint } = this.wishes;
+    const reached = Object.fromEntries(images.map(({ volume }) => [volume, checkpoint]));
+    if (checkpoint !== undefined) this.memory.write({ ...this.memory.read(), ...reached });
     return Promise.resolve();
   }
   async abort(): Promise<string> {

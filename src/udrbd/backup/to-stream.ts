@@ -10,6 +10,7 @@ import { SetupError } from '../setup-error';
 import { ARCHIVE_END, archiveHeader, archiveMember, OPENING_NAME } from './archive';
 import { type Description, DESCRIPTION_NAME, descriptionText, withChecksums } from './description';
 import { type Destination } from './destination';
+import { type SpaceWatch, spaceWatch, whileDisksHaveRoom } from './disk-reserve';
 import { Guardian } from './guardian';
 import { type Moment } from './moment';
 import { type Range } from './nbd-pipeline';
@@ -109,7 +110,11 @@ function onlyOneVolume({ devices, resource: { name } }: Subject): void {
 
 export class ToOutput implements Destination {
   readonly name = 'standard output';
-  private readonly stream = new ImageStream(toStandardOutput);
+  private lookAtSpace: SpaceWatch | undefined;
+  private readonly stream = new ImageStream((bytes) => {
+    this.lookAtSpace?.(bytes.length);
+    return toStandardOutput(bytes);
+  });
 
   constructor(
     private readonly subject: Subject,
@@ -117,6 +122,10 @@ export class ToOutput implements Destination {
   ) {
     if (!isArchive) onlyOneVolume(subject);
     if (isTerminal(1)) throw new SetupError('an image is not written to a terminal: redirect the output');
+  }
+  async prepare(): Promise<void> {
+    if (fs.fstatSync(1).isFile())
+      this.lookAtSpace = await spaceWatch(this.subject, '/proc/self/fd/1', this.name);
   }
   read(moment: Moment): Promise<void> {
     return this.stream.copy(this.subject, moment, this.isArchive);
@@ -184,7 +193,8 @@ export class ToPipe implements Destination {
     const input = new net.Socket({ fd: writing, readable: false, writable: true });
     const stream = new ImageStream(toInputOf(input));
     this.reader = { input, fd: writing, exit, stream, guardian };
-    await Promise.race([early, stream.copy(this.subject, moment, this.isArchive)]);
+    const copy = (): Promise<void> => stream.copy(this.subject, moment, this.isArchive);
+    await Promise.race([early, whileDisksHaveRoom(this.subject, copy)]);
   }
   async commit(): Promise<void> {
     const { reader } = this;

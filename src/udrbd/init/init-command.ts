@@ -267,7 +267,7 @@ export function initCommand(): Command {
     .option('--no-scrub', 'turn it off')
     .option(
       '--backup <folder>',
-      'turn on a systemd timer for an incremental backup each night, into FOLDER/RESOURCE/NODE',
+      'turn on a systemd timer for an incremental backup each night, into FOLDER/RESOURCE',
     )
     .option('--no-backup', 'with --from: turn it off')
     .option('--minor <number>', 'minor number, the N of /dev/drbdN (default: the first free one)')

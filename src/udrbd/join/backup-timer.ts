@@ -1,4 +1,4 @@
-/** The timer of `udrbd init --backup`. Each node with a disk keeps a chain of its own, since changes are tracked by disk. */
+/** The timer of `udrbd init --backup`. It runs on each node with a disk, and one of them takes the backup (backup/chain/nightly.ts). */
 import fs from 'node:fs';
 import path from 'node:path';
 import { forgetBackups } from '../../control/channel/backup-records';

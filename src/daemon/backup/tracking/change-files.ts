@@ -10,6 +10,8 @@ import { addPage, type BlockSet, PAGE_BYTES, PAGE_SPAN } from '../block-set';
 /** Lines of JSON: the progress, in a sector of its own, and the checkpoints. The pages follow. */
 const [CHECKPOINTS_AT, PAGES_AT] = [4096, PAGE_BYTES];
 const MOST_CHECKPOINTS = 256;
+/** A file that says so, until the next checkpoint. */
+const DETACHED_WRITE = 'written-while-detached';
 const ZEROS = Buffer.alloc(PAGE_BYTES);
 
 export interface Checkpoint {
@@ -60,6 +62,8 @@ export class ChangeFiles {
   /** `checkpoints`: its own, and those before it, latest first. */
   read(place: Place): Promise<Progress & { readonly checkpoints: readonly Checkpoint[] }> {
     return using(path.join(this.folder, place.file), 'r', async (handle) => {
+      if ((await fs.promises.readdir(this.folder)).includes(DETACHED_WRITE))
+        throw new Error('the disk was written to while it was detached');
       if ((await handle.stat()).size !== lengthOf(place)) throw new Error('a file is cut off');
       const head = Buffer.alloc(PAGES_AT);
       await readAt(handle, 0, head);
@@ -105,6 +109,10 @@ export class ChangeFiles {
       await handle.sync();
     });
     for (const each of ['.', '..', '../..']) await this.syncFolder(each);
+  }
+  async noteDetachedWrite(): Promise<void> {
+    await fs.promises.writeFile(path.join(this.folder, DETACHED_WRITE), '', { mode: 0o600, flush: true });
+    await this.syncFolder('.');
   }
   async remove({ file }: Place): Promise<void> {
     await fs.promises.rm(path.join(this.folder, file), { force: true });

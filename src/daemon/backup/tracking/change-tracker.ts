@@ -40,7 +40,7 @@ export interface Tracking {
 export interface CutOrder {
   /** Bytes of the image. */
   readonly size: number;
-  /** The checkpoint that the changes are wanted since; without one, the latest. */
+  /** The checkpoint that the changes are wanted since. */
   readonly since: string | undefined;
   /** The name of a new checkpoint. */
   readonly checkpoint: string | undefined;
@@ -275,7 +275,7 @@ export class ChangeTracker {
     if (interval === undefined) return undefined;
     await this.save(interval, before);
     const { checkpoints } = await files.read(interval);
-    const count = since === undefined ? 1 : 1 + checkpoints.findIndex(({ name }) => name === since);
+    const count = 1 + checkpoints.findIndex(({ name }) => name === since);
     const passed = checkpoints.slice(0, count);
     const first = passed.at(-1);
     if (first === undefined)

@@ -36,6 +36,12 @@ function placeOf(device: Device, backing: BackingDevice): MarkerPlace {
   };
 }
 
+/** Undefined for a meta-data disk that several minors share. */
+export function minorIn(claim: string): number | undefined {
+  const [, minor] = /^minor (\d+)$/.exec(claim) ?? [];
+  return minor === undefined ? undefined : Number(minor);
+}
+
 /** Undefined as long as `disk` is not the data disk of the minor that has claimed it. */
 export type TrackerFinder = (claim: string, disk: Disk) => ChangeTracker | undefined;
 
@@ -47,7 +53,7 @@ export function trackerFinder(
 ): TrackerFinder {
   const latest = new Map<number, ChangeTracker>();
   return (claim, disk) => {
-    const minor = Number(/^minor (\d+)$/.exec(claim)?.[1]);
+    const minor = minorIn(claim) ?? -1;
     const device = host().minors.get(minor);
     if (device?.backing?.dataDisk.port !== disk) return undefined;
     const [place, files] = [placeOf(device, device.backing), new ChangeFiles(directory, minor)];

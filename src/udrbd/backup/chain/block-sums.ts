@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import { BLOCK, Checksum, sumOf } from '../checksum';
+import { type Range } from '../nbd-pipeline';
 import { ZEROS } from '../pieces';
 
 const PAGE_BLOCKS = 1 << 14;
@@ -18,8 +19,8 @@ export class BlockSums {
   private pageNumber: number | undefined;
   private isChanged = false;
 
-  constructor(file: string) {
-    this.fd = fs.openSync(file, fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
+  constructor(file: string, access: 'read' | 'write' = 'write') {
+    this.fd = fs.openSync(file, access === 'read' ? 'r' : fs.constants.O_RDWR | fs.constants.O_CREAT, 0o600);
   }
 
   /** Takes the sums that the file has. */
@@ -54,9 +55,19 @@ export class BlockSums {
   /** The checksum of an image that has only this range. */
   checksumOf(start: number, end: number): string {
     const checksum = new Checksum();
+    this.countIn(checksum, start, end);
+    return checksum.text;
+  }
+  /** What the blocks in `ranges` add up to in another image with the checksum `whole`, if that equals ours elsewhere. */
+  checksumLeftBy(ranges: readonly Range[], whole: string | undefined): string {
+    const checksum = new Checksum(whole);
+    checksum.subtract(this.checksum);
+    for (const { offset, length } of ranges) this.countIn(checksum, offset, offset + length);
+    return checksum.text;
+  }
+  private countIn(checksum: Checksum, start: number, end: number): void {
     for (let block = start / BLOCK; block < end / BLOCK; block++)
       checksum.count(block, this.pageOf(block)[block % PAGE_BLOCKS] ?? 0);
-    return checksum.text;
   }
   save(): void {
     const position = (this.pageNumber ?? 0) * PAGE_BYTES;

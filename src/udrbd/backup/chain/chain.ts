@@ -7,8 +7,8 @@ import path from 'node:path';
 import { lockNow, shareLockNow } from '../../../control/channel/file-lock';
 import { errorText } from '../../../control/program/system-error';
 import { SetupError } from '../../setup-error';
-import { type Description, readDescription, writeDescription } from '../description';
-import { syncFolder } from '../stable-files';
+import { type Description, descriptionText, readDescription, writeDescription } from '../description';
+import { notStored, readUncached, syncFolder } from '../stable-files';
 import { filesOfChain } from './qcow2';
 
 /** Its number and its time. */
@@ -41,7 +41,7 @@ export function chainFileOf(file: string): ChainFile | undefined {
 }
 
 /** Also of a file that was renamed; 0 if its name has none. */
-const numberIn = (name: string): number => Number(POINT_NAME.exec(name)?.[1] ?? 0);
+export const numberIn = (name: string): number => Number(POINT_NAME.exec(name)?.[1] ?? 0);
 
 export class Chain {
   constructor(readonly folder: string) {}
@@ -90,6 +90,9 @@ export class Chain {
   imageOf(point: string, volume: number): string {
     return path.resolve(this.folder, `${point}.${volume}.qcow2`);
   }
+  sumsFileOf(volume: number): string {
+    return path.join(this.folder, `.sums.${volume}`);
+  }
   describe(point: string): Description {
     const file = path.join(this.folder, `${point}.json`);
     const description = readDescription(file);
@@ -100,6 +103,7 @@ export class Chain {
   put(point: string, description: Description, putImages?: () => void): void {
     const file = path.join(this.folder, `${point}.json`);
     writeDescription(`${file}.partial`, description);
+    if (readUncached(`${file}.partial`) !== descriptionText(description)) throw notStored(this.folder);
     fs.appendFileSync(path.join(this.folder, MERGE_LOCK), '', { mode: 0o600 });
     putImages?.();
     fs.renameSync(`${file}.partial`, file);
@@ -147,19 +151,20 @@ export class Chain {
   lockForMerge(): boolean {
     return lockNow(fs.openSync(path.join(this.folder, MERGE_LOCK), 'a', 0o600)) !== 'held';
   }
-  /** Until this process ends, no point is merged away. */
-  lockForReading(): void {
+  /** Until this process ends, and whoever inherits the result, no point is merged away. */
+  lockForReading(): number | undefined {
     let fd: number;
     try {
       fd = fs.openSync(path.join(this.folder, MERGE_LOCK), 'r');
     } catch {
       // A copy of a chain, in which no backup is taken.
-      return;
+      return undefined;
     }
     if (shareLockNow(fd) === 'held')
       throw new SetupError(
         `a backup is merging the oldest points in ${this.folder}. Try again when it has ended`,
       );
+    return fd;
   }
 }
 

@@ -1,10 +1,10 @@
-/** `--keep`: merges the oldest points of a chain. Points that are known to be damaged do not count. */
+/** `--keep`: merges the oldest points of a chain. Points that are damaged, or were taken of old data, do not count. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { SetupError } from '../../setup-error';
 import { Checksum } from '../checksum';
 import { type Description, type VolumeDescription } from '../description';
-import { syncFolder } from '../stable-files';
+import { forgetCached, syncFolder } from '../stable-files';
 import { type Chain, chainFileOf } from './chain';
 import { checkChain } from './check-chain';
 import { commitInto } from './qcow2';
@@ -29,9 +29,19 @@ async function checkHeir(
   if ((await readChecksum(file)).checksum !== checksum) throw new SetupError(wrongChecksum(file));
 }
 
+function isGood(chain: Chain, point: string): boolean {
+  try {
+    const { volumes } = chain.describe(point);
+    return chain.damageOf(point) === undefined && volumes.every(({ warnings }) => warnings.length === 0);
+  } catch (error) {
+    if (error instanceof SetupError) return false;
+    throw error;
+  }
+}
+
 /** The oldest point that stays, checked; undefined if none goes. */
 async function heirOf(chain: Chain, count: number, onDamage: (problem: string) => void) {
-  const sound = (): readonly string[] => chain.points().filter((one) => chain.damageOf(one) === undefined);
+  const sound = (): readonly string[] => chain.points().filter((one) => isGood(chain, one));
   const heir = sound().at(-count);
   if (heir === undefined || chain.files()[0]?.point === heir) return undefined;
   const problem = await problemOf(async () => {
@@ -67,6 +77,7 @@ async function merge(chain: Chain, point: string, chains: readonly (readonly str
   for (const files of chains.filter(({ length }) => length > 1)) {
     const [file = '', base = ''] = [files[0], files.at(-1)];
     commitInto(base, file);
+    forgetCached(base);
     if ((await readLayers(files, undefined)).checksum !== new Checksum().text)
       throw new SetupError(`${base} does not give back what was merged into it`);
     fs.renameSync(base, file);
@@ -78,11 +89,15 @@ async function merge(chain: Chain, point: string, chains: readonly (readonly str
   );
 }
 
-/** Resolves with the points that are gone. What was interrupted is completed by the next call. */
+/**
+ * Resolves with the points that are gone. What was interrupted is completed by the next call. `beforeChange` may throw, and is told by
+ * how many bytes the chain can grow during the merge.
+ */
 export async function keepPoints(
   chain: Chain,
   count: number,
   onDamage: (problem: string) => void,
+  beforeChange?: (growth: number) => void,
 ): Promise<readonly string[]> {
   const heir = await heirOf(chain, count, onDamage);
   if (heir === undefined) return [];
@@ -93,6 +108,8 @@ export async function keepPoints(
     .find((file) => chainFileOf(file) === undefined || path.dirname(file) !== path.resolve(chain.folder));
   if (foreign !== undefined)
     throw new SetupError(`${heir} is based on ${foreign}, which is not of this chain`);
+  const layers = chains.flatMap((files) => files.slice(0, -1));
+  beforeChange?.(layers.reduce((sum, file) => sum + fs.statSync(file).size, 0));
   // Their base is about to change.
   for (const point of expired) fs.rmSync(path.join(chain.folder, `${point}.json`));
   syncFolder(chain.folder);

@@ -45,6 +45,11 @@ export function createImage(file: string, size: number, backing: string | undefi
   qemuImg('create', '-q', '-f', 'qcow2', '-o', `cluster_size=${cluster}`, ...below, file, String(size));
 }
 
+/** For writes that are not to reach `below`, which may be in another folder. */
+export function createOverlay(file: string, below: string): void {
+  qemuImg('create', '-q', '-f', 'qcow2', '-F', 'qcow2', '-b', path.resolve(below), file);
+}
+
 /** The file and those that it is based on. Throws if one is missing. */
 export function filesOfChain(file: string): readonly string[] {
   try {

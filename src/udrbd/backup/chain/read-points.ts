@@ -4,6 +4,7 @@ import { Checksum } from '../checksum';
 import { type NbdPipeline } from '../nbd-pipeline';
 import { NoVerdict } from '../no-verdict';
 import { piecesOf, Window } from '../pieces';
+import { Progress } from '../progress';
 import { readRanges } from '../read-ranges';
 import { DEPTH_CONTEXT, ServedImage } from './qcow2';
 
@@ -24,7 +25,7 @@ export const readData = (
   end = Infinity,
 ): Promise<number> =>
   reading(file, undefined, async (image) => {
-    await readRanges(image, file, take, start, Math.min(end, image.size));
+    await readRanges(image, file, take, [{ offset: start, length: Math.min(end, image.size) - start }]);
     return image.size;
   });
 
@@ -42,18 +43,24 @@ export const readLayers = (files: readonly string[], before: string | undefined)
   reading(files[0] ?? '', DEPTH_CONTEXT, (upper) =>
     reading(files.at(-1) ?? '', undefined, async (lower) => {
       const [checksum, window] = [new Checksum(before), new Window()];
+      const progress = new Progress(files[0] ?? '', upper.size);
       const exchange = async (offset: number, bytes: Uint8Array): Promise<void> => {
         await upper.read(offset, bytes);
         checksum.add(offset, bytes);
         const old = bytes.subarray(0, Math.max(0, lower.size - offset));
         if (old.length > 0) await lower.read(offset, old);
         checksum.remove(offset, old);
+        progress.reach(offset);
       };
-      for await (const { flags: depth, ...range } of upper.status())
-        if (depth > 0 && depth < files.length)
-          for (const { offset, length } of piecesOf({ ...range, isHole: false }))
-            await window.add(length, (memory) => exchange(offset, memory));
-      await window.drain();
+      try {
+        for await (const { flags: depth, ...range } of upper.status())
+          if (depth > 0 && depth < files.length)
+            for (const { offset, length } of piecesOf({ ...range, isHole: false }))
+              await window.add(length, (memory) => exchange(offset, memory));
+        await window.drain();
+      } finally {
+        progress.end();
+      }
       return { size: upper.size, checksum: checksum.text };
     }),
   );

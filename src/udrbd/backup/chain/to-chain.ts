@@ -2,7 +2,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { type ImageFacts } from '../../../control/channel/backup-line';
-import { lockNow } from '../../../control/channel/file-lock';
 import { listed } from '../../../control/diagnosis/finding';
 import { shellWord } from '../../../control/program/shell';
 import { errorText } from '../../../control/program/system-error';
@@ -11,22 +10,41 @@ import { SetupError } from '../../setup-error';
 import { roughSize } from '../../sparse-files';
 import { type Description, type VolumeDescription } from '../description';
 import { type Destination } from '../destination';
+import { type SpaceWatch, spaceWatch } from '../disk-reserve';
 import { type Moment, newCheckpoint, type Wishes } from '../moment';
 import { NoVerdict } from '../no-verdict';
 import { readImage } from '../read-image';
-import { FlushedFile, spaceWatch, syncFolder } from '../stable-files';
+import { FlushedFile, forgetCached, notStored, syncFolder } from '../stable-files';
+import { requireMountedStorage } from '../storage';
 import { type Subject } from '../subject';
 import { checkBasis } from './basis';
 import { BlockSums } from './block-sums';
 import { Chain } from './chain';
 import { checkChain } from './check-chain';
+import { checkTimesOf, isCheckDue, noteChecked } from './check-times';
 import { keepPoints } from './keep';
+import { adoptOwnChain, isStartedByHand, linkOwnName, requireOurTurn } from './nightly';
 import { createImage, requireQemu, ServedImage } from './qcow2';
 import { QcowSink } from './qcow-sink';
-import { problemOf } from './read-points';
+import { problemOf, readChecksum, readLayers } from './read-points';
+import { rememberChain, requireKnownChain } from './whereabouts';
+import { WriterLock } from './writer-lock';
 
-/** What a volume's next image can be based on, or why it is a full one. */
-type Basis = { readonly file: string; readonly checkpoint: string } | string;
+/** A stored image that the next one can be based on. */
+interface Stored {
+  readonly point: string;
+  readonly file: string;
+  readonly checkpoint: string;
+  readonly described: VolumeDescription;
+}
+/** Or why a volume's next image is a full one. */
+type Basis = Stored | string;
+
+export interface ChainOptions {
+  readonly keep?: number;
+  readonly newChain?: boolean;
+  readonly nightly?: boolean;
+}
 
 const UNUSABLE = 'the last backup is not sound: ';
 
@@ -43,26 +61,36 @@ export class ToChain implements Destination {
   private point = '';
   private description: Description | undefined;
   private served: ServedImage | undefined;
+  private readonly lock: WriterLock;
+  private lookAtSpace: SpaceWatch = () => undefined;
 
   constructor(
     private readonly subject: Subject,
     readonly name: string,
-    private readonly keep: number | undefined,
+    private readonly options: ChainOptions,
   ) {
     requireQemu();
     this.chain = new Chain(name);
-    this.lock();
-    this.chain.removePartialFiles();
+    requireMountedStorage(name);
+    if (options.newChain !== true) requireKnownChain(subject, this.chain);
+    if (options.nightly === true) adoptOwnChain(name, subject);
+    this.lock = new WriterLock(subject, name);
+    if (options.nightly === true) linkOwnName(name, subject);
   }
   async prepare(): Promise<void> {
-    const point = this.chain.points().at(-1);
+    const { chain, subject } = this;
+    chain.removePartialFiles();
+    const point = chain.points().at(-1);
     const unreadable = await problemOf(
-      () => (this.last = point === undefined ? undefined : this.chain.describe(point)),
+      () => (this.last = point === undefined ? undefined : chain.describe(point)),
     );
     this.refuseOtherSubject();
-    for (const warning of this.chain.warnings()) say(2, `Warning: ${warning}`);
+    rememberChain(subject, chain);
+    if (this.options.nightly === true && !isStartedByHand()) requireOurTurn(subject, this.last);
+    for (const warning of chain.warnings()) say(2, `Warning: ${warning}`);
+    if (isCheckDue(chain)) await this.checkOlderPoints();
     const since: Record<number, string> = {};
-    for (const { volume } of this.subject.devices) {
+    for (const { volume } of subject.devices) {
       const basis = unreadable === undefined ? await this.basisOf(point, volume) : `${UNUSABLE}${unreadable}`;
       this.bases.set(volume, basis);
       if (typeof basis !== 'string') since[volume] = basis.checkpoint;
@@ -72,24 +100,19 @@ export class ToChain implements Destination {
       (one) => typeof one === 'string' && one.startsWith(UNUSABLE),
     );
     // --keep has to know which points count.
-    if (isDamaged && this.chain.damageOf(point ?? '') === undefined) await checkChain(this.chain);
+    if (isDamaged && chain.damageOf(point ?? '') === undefined) await checkChain(chain);
+  }
+  /** Before the backup, so that it is not based on what has rotted. */
+  private async checkOlderPoints(): Promise<void> {
+    say(2, `Reading back all points in ${this.name}, as is due every two weeks.`);
+    await checkChain(this.chain).catch((error: unknown) => {
+      if (!(error instanceof NoVerdict)) throw error;
+      say(2, `Warning: ${error.message}.`);
+    });
   }
 
-  /** Until this process ends. */
-  private lock(): void {
-    let fd: number;
-    try {
-      fs.mkdirSync(this.name, { recursive: true, mode: 0o700 });
-      syncFolder(path.dirname(path.resolve(this.name)));
-      fd = fs.openSync(path.join(this.name, '.lock'), 'a', 0o600);
-    } catch (error) {
-      throw new SetupError(`${this.name} cannot be the folder of a chain: ${errorText(error)}`);
-    }
-    if (['held', 'failed'].includes(lockNow(fd)))
-      throw new SetupError(`another backup is writing to ${this.name}`);
-  }
   private sumsOf(volume: number): BlockSums {
-    const sums = this.sums.get(volume) ?? new BlockSums(path.join(this.name, `.sums.${volume}`));
+    const sums = this.sums.get(volume) ?? new BlockSums(this.chain.sumsFileOf(volume));
     this.sums.set(volume, sums);
     return sums;
   }
@@ -118,44 +141,57 @@ export class ToChain implements Destination {
       throw error;
     });
     if (problem !== undefined) return `${UNUSABLE}${problem}`;
-    return { file: this.chain.imageOf(point, volume), checkpoint: described.link.checkpoint };
+    return {
+      point,
+      file: this.chain.imageOf(point, volume),
+      checkpoint: described.link.checkpoint,
+      described,
+    };
   }
-  private basisFor({ volume, since, changesUnknown }: ImageFacts): Basis {
+  /** Says why, if the whole image has to be read. A node that takes a chain over stores no second copy. */
+  private basisFor({ volume, size, since, changesUnknown }: ImageFacts): Stored | undefined {
     const basis = this.bases.get(volume) ?? '';
-    if (typeof basis === 'string' || since === basis.checkpoint) return basis;
-    if (this.last?.host !== this.subject.host) return `the last backup was taken on ${this.last?.host}`;
-    return `the changes since the last backup are not known: ${changesUnknown}`;
+    if (typeof basis !== 'string' && since === basis.checkpoint) return basis;
+    const name = `${this.subject.resource.name}/${volume}`;
+    if (typeof basis !== 'string' && this.last?.host !== this.subject.host && size >= basis.described.size) {
+      say(2, `${name}: all is read and compared, because the last backup was taken on ${this.last?.host}.`);
+      return basis;
+    }
+    const reason =
+      typeof basis === 'string'
+        ? basis
+        : `the changes since the last backup are not known: ${changesUnknown}`;
+    say(2, `${name}: a full backup, because ${reason}.`);
+    this.bases.set(volume, reason);
+    return undefined;
   }
 
   async read(moment: Moment): Promise<void> {
     const description = await moment.describe();
-    const lookAtSpace = await spaceWatch(this.subject, this.name, this.name);
+    this.lookAtSpace = await spaceWatch(this.subject, this.name, this.name);
     this.point = this.chain.nextPoint(description.time);
     const volumes: VolumeDescription[] = [];
     for (const [index, one] of description.volumes.entries()) {
       const image = moment.images[index];
-      if (image !== undefined)
-        volumes.push({ ...one, ...(await this.readVolume(moment, image, lookAtSpace)) });
+      if (image !== undefined) volumes.push({ ...one, ...(await this.readVolume(moment, image)) });
     }
     this.description = { ...description, volumes };
   }
-  private async readVolume(moment: Moment, image: ImageFacts, lookAtSpace: () => void) {
+  private async readVolume(moment: Moment, image: ImageFacts) {
     const name = `${this.subject.resource.name}/${image.volume}`;
-    const found = this.basisFor(image);
-    const basis =
-      typeof found === 'string' ? void say(2, `${name}: a full backup, because ${found}.`) : found;
+    const basis = this.basisFor(image);
     if (image.untracked !== undefined)
       say(2, `${name}: the next backup will be a full one: ${image.untracked}.`);
     const file = `${this.chain.imageOf(this.point, image.volume)}.partial`;
     createImage(file, image.size, basis?.file);
     const [sums, flushed] = [
       this.sumsOf(image.volume),
-      new FlushedFile(await fs.promises.open(file, 'r+'), lookAtSpace),
+      new FlushedFile(await fs.promises.open(file, 'r+'), this.lookAtSpace),
     ];
     if (basis === undefined) sums.clear();
     const served = (this.served = await ServedImage.open(file, 'write'));
     const sink = new QcowSink(served.image, flushed, sums, basis === undefined);
-    const read = await readImage(this.subject, moment, image, sink, basis?.checkpoint);
+    const read = await readImage(this.subject, moment, image, sink, basis && image.since);
     await served.image.flush();
     await served.close();
     await flushed.close();
@@ -169,20 +205,41 @@ export class ToChain implements Destination {
     };
     return { checksum: sums.checksum.text, link };
   }
-  commit(): Promise<void> {
+  /** qemu-nbd does not notice a write that a file server refuses later. Returns when all that the image needs was last read. */
+  private async readBack({ volume, size, checksum, link }: VolumeDescription): Promise<number> {
+    const file = `${this.chain.imageOf(this.point, volume)}.partial`;
+    const found = this.bases.get(volume);
+    const basis = typeof found === 'object' ? found : undefined;
+    forgetCached(file);
+    const problem = await problemOf(async () => {
+      const read = await (basis
+        ? readLayers([file, basis.file], basis.described.checksum)
+        : readChecksum(file));
+      if (read.size !== size || read.checksum !== checksum || fs.statSync(file).size !== link?.fileBytes)
+        throw notStored(this.name);
+    });
+    if (problem !== undefined) throw notStored(this.name);
+    return basis ? (checkTimesOf(this.chain).get(basis.point) ?? 0) : Date.now();
+  }
+  async commit(): Promise<void> {
     const { chain, point, description } = this;
     if (description === undefined) throw new TypeError('nothing was read');
+    let checked = Date.now();
+    for (const volume of description.volumes) checked = Math.min(checked, await this.readBack(volume));
+    this.lock.confirm();
     chain.put(point, description, () => {
       for (const { volume } of description.volumes)
         fs.renameSync(`${chain.imageOf(point, volume)}.partial`, chain.imageOf(point, volume));
       syncFolder(this.name);
     });
+    if (checked > 0) noteChecked(chain, [point], checked);
+    rememberChain(this.subject, chain);
     say(2, `The new point is ${path.join(this.name, point)}.json.`);
-    return Promise.resolve();
   }
   async afterwards(isSound: boolean): Promise<void> {
-    const { chain, keep, name } = this;
-    if (keep !== undefined && !isSound) say(2, 'No point is given up for a backup that may be damaged.');
+    const { chain, name } = this;
+    const { keep } = this.options;
+    if (keep !== undefined && !isSound) say(2, 'No point is given up for a backup of old or damaged data.');
     else if (keep !== undefined) await this.merge(keep);
     const damaged = chain.points().filter((point) => chain.damageOf(point) !== undefined);
     if (damaged.includes(this.point))
@@ -199,7 +256,11 @@ export class ToChain implements Destination {
     try {
       if (!this.chain.lockForMerge())
         return say(2, 'No point is merged while a restore or a check reads the chain.');
-      const { length } = await keepPoints(this.chain, keep, (problem) => say(2, `Warning: ${problem}.`));
+      const warn = (problem: string): void => say(2, `Warning: ${problem}.`);
+      const { length } = await keepPoints(this.chain, keep, warn, (growth) => {
+        this.lock.confirm();
+        this.lookAtSpace(growth);
+      });
       if (length > 0)
         say(2, `Merged ${length === 1 ? 'the oldest point' : `the ${length} oldest points`} into the next.`);
     } catch (error) {
@@ -208,7 +269,11 @@ export class ToChain implements Destination {
   }
   async abort(): Promise<string> {
     await this.served?.close().catch(() => undefined);
-    this.chain.removePartialFiles();
+    // Those of a node that has taken over are not ours to remove.
+    if (this.lock.isHeld) this.chain.removePartialFiles();
     return `No point was added to ${this.name}`;
+  }
+  close(): Promise<void> {
+    return this.lock.release();
   }
 }

@@ -2,7 +2,7 @@
 import { SetupError } from '../../setup-error';
 import { wrongChecksum } from '../chain/read-points';
 import { Checksum } from '../checksum';
-import { type Description } from '../description';
+import { damageIn, type Description } from '../description';
 import { Progress } from '../progress';
 import { SECTOR } from '../subject';
 import { takenDuringRestore, UNFINISHED_RESTORE } from '../unfinished-restore';
@@ -23,6 +23,8 @@ export function checkForm(image: StoredImage, size: number | undefined): void {
   const { name, described, contents, formatAdvice } = image;
   if (formatAdvice !== undefined) throw new Damaged(`${name} is not a raw image: ${formatAdvice}`);
   if (contents.text === UNFINISHED_RESTORE) throw new Damaged(takenDuringRestore(name));
+  const [damage] = damageIn(described, name);
+  if (damage !== undefined) throw new Damaged(damage);
   if (size === undefined) return;
   if (size === 0) throw new SetupError(`${name} is empty`);
   if (described !== undefined && size !== described.size) {

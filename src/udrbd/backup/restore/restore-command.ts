@@ -15,14 +15,19 @@ import { sayingIfInterrupted } from '../interruption';
 import { usersText } from '../mounts';
 import { NoVerdict } from '../no-verdict';
 import { type Subject, subjectOf } from '../subject';
+import { changedPartOf } from './changed-blocks';
 import { checkForm, checkImages, Damaged, limitOfCheck, type Reading } from './check-image';
 import { lockVolumes } from './lock-volumes';
+import { ManagedServices } from './managed-services';
 import { VolumeRestore } from './restore-volume';
 import { openBackup, type StoredBackup, type StoredImage } from './stored-backup';
 import { WaitNotice } from './wait-notice';
 
 interface RestoreOptions extends PlanOptions {
   readonly unchecked?: boolean;
+  readonly withoutChecksum?: boolean;
+  readonly whole?: boolean;
+  readonly stopServices?: boolean;
 }
 
 /** Milliseconds: the daemon notices an unmount a little later. */
@@ -182,15 +187,43 @@ async function peersBehind({ control, resource, devices }: Subject): Promise<rea
   });
 }
 
-async function restore(name: string, given: string, options: RestoreOptions): Promise<void> {
-  if (given === '-' && options.yes !== true && options.dryRun !== true)
+/** Nothing would show that it broke off, or was changed, and it is written before its end is seen. */
+function refuseBareStream({ stream, images }: StoredBackup, given: string, options: RestoreOptions): void {
+  const bare = images.find(({ described }) => described === undefined);
+  if (bare === undefined || (stream === undefined && given !== '-')) return;
+  if (options.withoutChecksum !== true && options.unchecked !== true && options.dryRun !== true)
     throw new SetupError(
-      'standard input holds the image, so nobody can be asked: look with --dry-run, then give --yes',
+      `${bare.name} is a raw stream without a checksum, so damage would go unnoticed. To restore it all the same, give --without-checksum. A backup with --archive has checksums`,
     );
-  const subject = await subjectOf(name);
-  if (options.dryRun !== true) lockVolumes(subject);
+}
+
+/** Makes the images those of the changed blocks, where these are known. Such an image has been checked. */
+async function narrow(
+  subject: Subject,
+  { chain }: StoredBackup,
+  volumes: readonly VolumeRestore[],
+): Promise<void> {
+  if (chain === undefined) return;
+  for (const volume of volumes) {
+    const part = await changedPartOf({ ...subject, devices: [volume.device] }, chain, volume.image);
+    if (typeof part !== 'string') volume.image = part;
+    else say(1, `All of ${subject.resource.name}/${volume.device.volume} has to be written: ${part}.`);
+  }
+}
+
+/** The volume may be partly overwritten. */
+class Unfinished extends SetupError {}
+
+interface Order {
+  /** `RESOURCE[/VOLUME]` and the backup, as they were typed. */
+  readonly name: string;
+  readonly given: string;
+  readonly subject: Subject;
+  readonly backup: StoredBackup;
+}
+
+async function overwrite({ name, given, subject, backup }: Order, options: RestoreOptions): Promise<void> {
   await mustBeFree(subject);
-  const backup = await openBackup(given, options.unchecked);
   const [notice, checks] = [new WaitNotice(subject, backup.stream), new Checks(options.unchecked === true)];
   const volumes = pair(subject, name, given, backup).map(
     ({ device, image }) => new VolumeRestore(subject, device, image, notice.onProgress),
@@ -201,7 +234,10 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
     await notice.during(() => volume.prepare());
     await checks.run(() => volume.checkUsable());
   }
-  if (backup.stream === undefined || options.dryRun === true) await checkFirst(backup, volumes, checks);
+  refuseBareStream(backup, given, options);
+  if (options.whole !== true) await narrow(subject, backup, volumes);
+  const unread = volumes.filter(({ image }) => image.only === undefined);
+  if (backup.stream === undefined || options.dryRun === true) await checkFirst(backup, unread, checks);
   if (backup.description !== undefined) say(1, `This is the backup of ${originOf(backup.description)}.`);
   const lines = volumes.map(
     (volume) => [subject.host, { text: volume.describe(), destroysData: true }] as const,
@@ -214,9 +250,18 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
     notice.during(() => write(subject, backup, volumes, checks)),
   ).catch((error: unknown) => {
     throw error instanceof SetupError
-      ? new SetupError(`the restore FAILED: ${error.message}. ${left}`)
+      ? new Unfinished(`the restore FAILED: ${error.message}. ${left}`)
       : error;
   });
+  await report(name, subject, volumes, checks);
+}
+
+async function report(
+  name: string,
+  subject: Subject,
+  volumes: readonly VolumeRestore[],
+  checks: Checks,
+): Promise<void> {
   const behind = await peersBehind(subject);
   if (behind.length > 0) say(1, `Warning: ${listed(behind)} will have it only after a resync.`);
   const limits = [
@@ -230,6 +275,55 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
   );
 }
 
+/** Asks first. The services stay stopped once the volume has been written to, unless the restore succeeds. */
+async function overwriteUnderManager(order: Order, options: RestoreOptions): Promise<void> {
+  const { name, given, subject, backup } = order;
+  const services = new ManagedServices(subject);
+  for (const { image } of pair(subject, name, given, backup))
+    await new Checks(options.unchecked === true).run(() => checkForm(image, image.size));
+  refuseBareStream(backup, given, options);
+  const origin = backup.description === undefined ? given : `the backup of ${originOf(backup.description)}`;
+  const plan = [
+    { text: `stop ${services.group}, and become Primary` },
+    { text: `check ${origin}, and overwrite ${name} with it on every node`, destroysData: true },
+    { text: `start ${services.group}` },
+  ];
+  if (
+    !(await confirmPlan(
+      plan.map((change) => [subject.host, change]),
+      [],
+      options,
+    ))
+  )
+    return;
+  try {
+    await services.stop();
+    await overwrite(order, { ...options, yes: true });
+  } catch (error) {
+    if (error instanceof SetupError && !(error instanceof Unfinished) && services.wereRunning) {
+      say(2, `Nothing was overwritten: ${error.message}. Starting ${services.group} again.`);
+      services.start();
+    } else say(2, `${services.group} stays stopped. Repeat this command.`);
+    services.release();
+    throw error;
+  }
+  services.start();
+}
+
+async function restore(name: string, given: string, options: RestoreOptions): Promise<void> {
+  if (given === '-' && options.yes !== true && options.dryRun !== true)
+    throw new SetupError(
+      'standard input holds the image, so nobody can be asked: look with --dry-run, then give --yes',
+    );
+  const subject = await subjectOf(name);
+  if (options.dryRun !== true) lockVolumes(subject);
+  const isManaged = options.stopServices === true;
+  // Before a stream is waited for.
+  if (!isManaged) await mustBeFree(subject);
+  const order = { name, given, subject, backup: await openBackup(given, options.unchecked) };
+  await (isManaged ? overwriteUnderManager(order, options) : overwrite(order, options));
+}
+
 export const restoreCommand = (): Command =>
   new Command('restore')
     .description('on the Primary: overwrite a resource that is not in use with a backup')
@@ -240,5 +334,8 @@ export const restoreCommand = (): Command =>
     )
     .option('--dry-run', 'only check the image and show what would be overwritten')
     .option('--yes', 'do not ask')
+    .option('--stop-services', 'under Pacemaker: stop the services, become Primary, restore, and start them')
+    .option('--whole', 'write all blocks, not only those that have changed since a point of the chain')
+    .option('--without-checksum', 'restore a raw stream, which cannot be checked')
     .option('--unchecked', 'restore it even if it is damaged, cut off, or looks like another format')
     .action(restore);

@@ -1,6 +1,7 @@
 /** One image on its way to one volume. Its first piece is erased first and written last: half a restore does not mount. */
 import { socketPath } from '../../../control/channel/run-directory';
 import { type DeviceSnapshot } from '../../../control/contract/snapshot';
+import { sizeText } from '../../../control/diagnosis/quantities';
 import { SetupError } from '../../setup-error';
 import { roughSize } from '../../sparse-files';
 import { Checksum } from '../checksum';
@@ -28,8 +29,8 @@ export class VolumeRestore {
   /** `onProgress` is called whenever something has been done. */
   constructor(
     private readonly subject: Subject,
-    private readonly device: DeviceSnapshot,
-    readonly image: StoredImage,
+    readonly device: DeviceSnapshot,
+    public image: StoredImage,
     private readonly onProgress: () => void,
   ) {
     this.name = `${subject.resource.name}/${device.volume}`;
@@ -96,7 +97,8 @@ export class VolumeRestore {
   describe(): string {
     const { name, size, contents } = this.image;
     const now = `${this.name} (${roughSize(this.capacity)}, ${this.present})`;
-    return `overwrite ${now} with ${name} (${size === undefined ? '' : `${roughSize(size)}, `}${contents.text})`;
+    const changed = (this.image.only ?? []).reduce((sum, { length }) => sum + length, 0);
+    return `overwrite ${changed === 0 ? '' : `the changed ${sizeText(changed / SECTOR)} of `}${now} with ${name} (${size === undefined ? '' : `${roughSize(size)}, `}${contents.text})`;
   }
 
   private async opened<Result>(use: (device: NbdPipeline) => Promise<Result>): Promise<Result> {
@@ -164,7 +166,11 @@ export class VolumeRestore {
         this.onProgress();
       };
       take(0, this.head);
-      await readRanges(device, this.name, take, this.head.length, this.inWholeSectors(this.written.size));
+      const body = {
+        offset: this.head.length,
+        length: this.inWholeSectors(this.written.size) - this.head.length,
+      };
+      await readRanges(device, this.name, take, this.image.only?.slice(1) ?? [body]);
       if (checksum.text !== this.written.checksum)
         throw new SetupError(
           `${this.name} does not give back what was written. Stop any program that has written to it meanwhile; if there is none, check the disks`,

@@ -15,6 +15,7 @@ import {
   readDescription,
   type VolumeDescription,
 } from '../description';
+import { type Range } from '../nbd-pipeline';
 import { PIECE } from '../pieces';
 import { imageName, SECTOR } from '../subject';
 import { Input, type Parts, partsOfQcow2 } from './image-source';
@@ -30,6 +31,8 @@ export interface StoredImage {
   readonly described?: VolumeDescription | undefined;
   /** It is not a raw image: what to do about that. */
   readonly formatAdvice?: string | undefined;
+  /** `parts` and the checksum are of these alone, of which the first is the first piece (changed-blocks.ts). */
+  readonly only?: readonly Range[];
   readonly parts: () => Parts;
 }
 
@@ -61,8 +64,8 @@ async function rawImage(input: Input, volume?: number, described?: VolumeDescrip
   return { ...image, contents: contentsOf(head), formatAdvice: adviceOnFormat(head, tail) };
 }
 
-/** The timer's chains are in FOLDER/RESOURCE/NODE. */
-function noBackupIn(folder: string): SetupError {
+/** The timer's chains are in FOLDER/RESOURCE/all-nodes. */
+export function noBackupIn(folder: string, problem: string): SetupError {
   const below = (above: string): string[] => {
     try {
       return fs.readdirSync(above).map((name) => path.join(above, name));
@@ -76,9 +79,7 @@ function noBackupIn(folder: string): SetupError {
     .flatMap((one) => [one, ...below(one)])
     .filter((one) => below(one).some(isOfBackup));
   const advice = near.length === 0 ? '' : `. Name one of those in it: ${near.slice(0, 8).join(', ')}`;
-  return new SetupError(
-    `${folder} is not the folder of a backup: it has no ${imageName(0)} or the like${advice}`,
-  );
+  return new SetupError(`${folder} ${problem}${advice}`);
 }
 
 async function openFolder(folder: string, isUnchecked: boolean): Promise<StoredBackup> {
@@ -88,7 +89,8 @@ async function openFolder(folder: string, isUnchecked: boolean): Promise<StoredB
     ...(description?.volumes.map(({ volume }) => volume) ?? []),
     ...found.map(Number),
   ]);
-  if (volumes.size === 0) throw noBackupIn(folder);
+  if (volumes.size === 0)
+    throw noBackupIn(folder, `is not the folder of a backup: it has no ${imageName(0)} or the like`);
   if (description === undefined && !isUnchecked && fs.existsSync(path.join(folder, OPENING_NAME)))
     throw new SetupError(`${folder} is from an archive that was cut off: it has no ${DESCRIPTION_NAME}`);
   const images: StoredImage[] = [];
