@@ -190,7 +190,7 @@ onMachine.each([WITH_BACKUPS, LAST_RELEASE])('the backups of %s restore', async 
       for (const restore of [
         'put r0 folder',
         each('put r0/$v file$v'),
-        each('cat stream$v | put --unchecked r0/$v -'),
+        each('cat stream$v | put --without-checksum r0/$v -'),
         each('put r0/$v piped$v'),
       ]) {
         await lab.sh(`${fill(0)} && ${fill(1)}`);

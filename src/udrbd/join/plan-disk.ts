@@ -201,7 +201,7 @@ function planMissing({ cluster, me, dataOn }: Joining, disk: string): DiskStep[]
 function refuseDeleted({ cluster: { name } }: Joining, disk: string, { peers }: ResourceState): never {
   const remedy = peers.some((peer) => peer.disk === DiskState.UpToDate)
     ? `run 'drbdadm detach ${name}' on this node, and try again: a new disk then gets the data from a peer`
-    : `no connected peer is UpToDate: save the data with 'udrbd backup ${name}' now, before ${name} is taken down`;
+    : `no connected peer is UpToDate: save the data with 'udrbd backup --as-is ${name} FILE' now, before ${name} is taken down`;
   throw new SetupError(
     `${disk} is attached, but no longer exists. If it was moved, move it back. Else ${remedy}.`,
   );

@@ -77,7 +77,7 @@ export function missingUnitNotes({ name, manager, scrub, backup }: Cluster): voi
   if (typeof backup === 'string' && !hasBackupUnits())
     say(
       1,
-      `# no systemd timer backs this resource up: run 'udrbd backup ${name} ${backup}/${name}/NODE --incremental --keep 14' each night; or see 'udrbd install-units'`,
+      `# no systemd timer backs this resource up: run 'udrbd backup --nightly --keep 14 ${name} ${backup}' each night on every node with a disk; or see 'udrbd install-units'`,
     );
   if (scrub === true && !canUse('drbd-scrub@.timer'))
     say(
