@@ -30,6 +30,9 @@ function build(release: string): Buffer {
   }
 }
 
+// It packs Node twice.
+jest.setTimeout(600_000);
+
 let host: SystemdHost;
 afterEach(() => host.destroy());
 
