@@ -8,6 +8,7 @@ import { type Device, wantsBitmap } from '../model/objects';
 import { noteRefusal } from '../model/refusals';
 import { countFromDayZero } from '../uuid/day-zero';
 import { invalid, refuse } from './answer';
+import { unackedWritesOf } from '../data/writes/logged-writes';
 
 /** The bitmap that is being loaded would replace the bits that a slot gets when it is freed or taken. */
 export const STILL_ATTACHING = refuse(StateCode.InTransientState, 'A disk is still being attached.');
@@ -35,6 +36,11 @@ export function allocateBitmapSlots(device: Device, peers = device.peerDevices):
     const slot = slotOf(superblock, peer.peerNodeId);
     if (slot.bitmapIndex < 0) {
       slot.bitmapIndex = unusedBitmapIndex(superblock);
+      // Unused slots get their bits with the peer ack, which sets none for the writer's own node.
+      for (const { sector, sectors } of unackedWritesOf(device).filter(
+        ({ peerDevice }) => peerDevice === peer,
+      ))
+        backing.bitmap.setRange(slot.bitmapIndex, sector, sectors);
       countFromDayZero(device, slot);
       backing.markDirty();
     }

@@ -77,6 +77,14 @@ test('a diskless node that missed a growth beside an Outdated disk has the new s
   expect(findingOn('tiebreaker', ...steps)).toBeUndefined();
 });
 
+test('a diskless Primary that gets a thin disk while it writes gets those writes on it too', () => {
+  const steps = [
+    'promise data; hosts 5; spares e; changes healthy; thin; load writers=2 burst=2 think=100 eager=1 flushes=1 blocks=32 sectors=12 scattered=1',
+    'toggle d; write,; apply a,; apply b,; apply c; apply d; expect d disk UpToDate',
+  ];
+  expect(findingOn('three-disks-client-linstor', ...steps)).toBeUndefined();
+});
+
 describe('of three disks one is lost, and another cannot store its vote', () => {
   test('it leaves the cluster, so no write completes on its word', () => {
     const steps = [
