@@ -169,6 +169,11 @@ test.each([
   };
   expect(said(state()).includes('$ drbdsetup forget-peer r0 3')).toBe(votes);
   expect(alpha.request({ command: 'forget-peer', resource: RESOURCE, peerNodeId: 3 })).toBe(0);
+  expect(diagnoseHost(state()).map(({ id }) => id)).toEqual(votes ? ['voters-not-agreed'] : []);
+  for (const other of [cluster.node('beta'), cluster.node('gamma')]) {
+    cluster.type(other, 'drbdadm del-peer r0:delta');
+    other.request({ command: 'forget-peer', resource: RESOURCE, peerNodeId: 3 });
+  }
   expect(diagnoseHost(state())).toEqual([]);
 });
 
