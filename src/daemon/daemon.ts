@@ -47,6 +47,7 @@ import { ScrubNotes } from './scrub/scrub-notes';
 import { JobServer } from './jobs/job-server';
 import { StackedDisks } from './disk/stacked-disks';
 import { HostVotes } from './votes/host-votes';
+import { compareCopies } from './scrub/compare-copies';
 
 export interface DaemonSettings {
   readonly directory: string;
@@ -259,6 +260,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       nodeName,
       exportListener: exports,
       onViolation: 'isolate',
+      usesStamps: true,
       onMetaDataMoved: (minor, disk) => {
         rememberMovedMetaData(directory, log)(minor, disk);
         records()?.updateSoon(nameOf(minor));
@@ -277,6 +279,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
   const resourceBelow = (path: string): string | undefined => layers.stackedOn.get(path)?.resourceName;
   const parts = { directory, host, queue, log, exports, blockDevices, supervisor, disks, namespaces };
   const notes: ScrubNotes = new ScrubNotes(parts);
+  compareCopies(parts);
   return { longTurns, lab, ports, ask, notes, parts: { ...parts, votes, resourceBelow } };
 }
 

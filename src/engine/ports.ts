@@ -308,6 +308,8 @@ export interface Vote {
   /** The newest current UUID under which this node has worked; 0: there is none. */
   readonly uuid: bigint;
   readonly membership: Membership;
+  /** On a diskless node, by node id: the highest stamp that each disk has reported. */
+  readonly stamps?: readonly number[] | undefined;
 }
 
 /** A vote for each volume. It is kept on the host's own storage, so it outlasts a failed disk and a restart. */

@@ -14,7 +14,7 @@ import {
   upToDateBacking,
   upToDatePeers,
 } from './data/reads/copies';
-import { handleReadError } from './data/reads/read-errors';
+import { handleReadError, noteDamaged } from './data/reads/read-errors';
 import { takesPieces } from './data/verify/verify-source';
 import { type BackingDevice } from './disk/backing-device';
 import { giveBack, pooledMemory } from './disk/buffer-pool';
@@ -31,6 +31,7 @@ import { type Device, type PeerDevice, wantsBitmap } from './model/objects';
 import { type SectorRange } from './model/sector-range';
 import { type WaiterHandle, whenStateChanges } from './model/waiters';
 import { Errno, type ErrnoCode } from './ports';
+import { noteFoundEqual } from './uuid/copy-record';
 
 interface Range {
   readonly offset: number;
@@ -173,7 +174,7 @@ export class VolumeCopies {
     };
     for (const peer of peers)
       ask(nameOf(peer), digestOf(peer) === algorithm, (into, then) =>
-        readPeerCopy(peer, inSectors(range), into, then),
+        readPeerCopy(peer, inSectors(range), into, then, true),
       );
     const own = upToDateBacking(device);
     if (own) ask(this.ownName, false, (into, then) => this.readOwn(own, range, into, then));
@@ -187,15 +188,25 @@ export class VolumeCopies {
       if (--left === 0) done(copies);
     };
     if (own) this.readOwn(own, range, new Uint8Array(range.length), (bytes) => take([[this.ownName, bytes]]));
-    readPeerCopies(this.device, inSectors(range), upToDatePeers, (theirs) =>
-      take([...theirs].map(([peer, bytes]) => [nameOf(peer), bytes])),
+    readPeerCopies(
+      this.device,
+      inSectors(range),
+      upToDatePeers,
+      (theirs) => take([...theirs].map(([peer, bytes]) => [nameOf(peer), bytes])),
+      true,
     );
   }
   private readOwn(backing: BackingDevice, range: Range, into: Uint8Array, done: CopyDone): void {
-    readOwnCopy(backing, range.offset / 512, into, (bytes) => {
-      if (bytes === undefined) handleReadError(this.device, backing, inSectors(range));
-      done(bytes);
-    });
+    readOwnCopy(
+      backing,
+      range.offset / 512,
+      into,
+      (bytes) => {
+        if (bytes === undefined) handleReadError(this.device, backing, inSectors(range));
+        done(bytes);
+      },
+      true,
+    );
   }
   /** The end of the hole that all UpToDate disks have from `offset` on. `done` is called at once if a peer cannot be asked. */
   findData(offset: number, done: (found: number) => void): void {
@@ -217,6 +228,47 @@ export class VolumeCopies {
     const backing = upToDateBacking(this.device);
     if (backing === undefined) done(Errno.EAGAIN);
     else rewriteOwnCopy(this.device, backing, offset / 512, data, done);
+  }
+
+  /** Our disk was filled from one of several, and has not been compared with all from this byte on. */
+  get uncomparedFrom(): number | undefined {
+    const record = this.device.backing?.superblock.copyRecord;
+    return record && record.comparedUpTo * 512;
+  }
+  /** By host: the hosts whose data its disk has copied at this place, without a comparison since. */
+  copiedAt(offset: number): ReadonlyMap<string, readonly string[]> {
+    const { backing, peerDevices, resource } = this.device;
+    const nodes = [
+      { name: this.ownName, id: resource.nodeId, record: backing?.superblock.copyRecord },
+      ...peerDevices.map((peer) => ({
+        name: nameOf(peer),
+        id: peer.peerNodeId,
+        record: peer.session.reportedCopyRecord,
+      })),
+    ];
+    const namesIn = (sources: number): string[] =>
+      nodes.filter(({ id }) => (sources >>> id) % 2 === 1).map(({ name }) => name);
+    return new Map(
+      nodes.flatMap(({ name, record }) =>
+        record && offset / 512 >= record.comparedUpTo ? [[name, namesIn(record.sources)] as const] : [],
+      ),
+    );
+  }
+  /** All disks, with none missing, hold the same in this range. */
+  noteEqual(range: Range): void {
+    const { device } = this;
+    noteFoundEqual(device, inSectors(range));
+    for (const { session, connection } of upToDatePeers(device).filter(knowsBadBlocks))
+      if (session.reportedCopyRecord)
+        connection.link.sendData({ type: 'P_FOUND_EQUAL', volume: device.vnr, ...inSectors(range) });
+  }
+  /** The majority has other data than these hosts. A kernel module cannot be told. */
+  noteDamaged(range: Range, hosts: readonly string[]): void {
+    const { device } = this;
+    if (hosts.includes(this.ownName)) noteDamaged(device, inSectors(range));
+    for (const peer of upToDatePeers(device).filter(knowsBadBlocks))
+      if (hosts.includes(nameOf(peer)))
+        peer.connection.link.sendData({ type: 'P_FOUND_DAMAGED', volume: device.vnr, ...inSectors(range) });
   }
 
   /**

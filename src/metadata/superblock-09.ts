@@ -2,8 +2,10 @@
  * The superblock of DRBD 9 (metadata.md 2.1). peers[] is indexed by node id, not by bitmap slot.
  */
 import { type ChangeMarker, decodeChangeMarker, encodeChangeMarker } from './change-marker';
+import { type CopyRecord, decodeCopyRecord, encodeCopyRecord } from './copy-record';
 import { decodeFields, encodeFields, type RecordOf, viewOf } from './field-table';
 import { decodeLostSectors, encodeLostSectors, type LostRange } from './lost-sectors';
+import { decodeStamps, encodeStamps, type Stamp } from './stamps';
 import {
   DEFAULT_AL_EXTENTS,
   DEFAULT_BYTES_PER_BIT,
@@ -57,6 +59,8 @@ export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & {
   verifyFindings?: readonly StoredFinding[];
   lostSectors?: readonly LostRange[];
   changeMarker?: ChangeMarker | undefined;
+  stamps?: readonly Stamp[];
+  copyRecord?: CopyRecord | undefined;
 };
 
 const { peers: PEERS, historyUuids: HISTORY, ...HEAD } = SUPERBLOCK_09;
@@ -87,6 +91,8 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
   const verifyFindings = decodeFindings(bytes);
   const lostSectors = decodeLostSectors(bytes);
   const changeMarker = decodeChangeMarker(bytes);
+  const stamps = decodeStamps(bytes);
+  const copyRecord = decodeCopyRecord(bytes);
   return {
     ...decodeFields(HEAD, bytes),
     peers,
@@ -94,6 +100,8 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
     ...(verifyFindings.length > 0 && { verifyFindings }),
     ...(lostSectors.length > 0 && { lostSectors }),
     ...(changeMarker && { changeMarker }),
+    ...(stamps && { stamps }),
+    ...(copyRecord && { copyRecord }),
   };
 }
 
@@ -114,6 +122,8 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
     if (uuid !== 0n) view.setBigUint64(at, uuid);
     at += 8;
   }
+  if (sb.copyRecord) encodeCopyRecord(sb.copyRecord, bytes);
+  if (sb.stamps) encodeStamps(sb.stamps, bytes);
   if (sb.changeMarker) encodeChangeMarker(sb.changeMarker, bytes);
   if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);
   if (sb.lostSectors) encodeLostSectors(sb.lostSectors, bytes);

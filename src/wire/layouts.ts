@@ -84,13 +84,17 @@ export const CONNECTION_FEATURES = layout(
 );
 /** udrbd's own. Each voter set follows as two words: its version, then its disks in the upper half and its diskless nodes in the lower. */
 export const VOTERS = layout(
-  24,
+  32,
   f(0, 'u64', 'origin'),
   f(8, 'u32', 'wishedDisks'),
   f(12, 'u32', 'wishedDiskless'),
   f(16, 'u32', 'flags'),
   f(20, 'u32', 'leaseTerm'),
+  f(24, 'u64', 'votedUuid'),
 );
+export const STAMP = layout(8, f(0, 'u32', 'given'), f(4, 'u32', 'seen'));
+export const COPY_RECORD = layout(16, f(0, 'count', 'comparedUpTo'), f(8, 'u32', 'sources'));
+export const SCRUBBED = layout(16, f(0, 'count', 'sector'), f(8, 'count', 'sectors'));
 export const PROTOCOL = layout(
   24,
   f(0, 'u32', 'protocol'),

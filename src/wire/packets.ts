@@ -102,7 +102,7 @@ export const DDS = {
  * `wanted` of P_COPY_REQUEST. DATA is as P_DATA_REQUEST, but may be answered with P_BAD_BLOCK. A sync target also serves
  * TARGET_DATA. NEXT_DATA is answered with P_OV_REPLY, whose 8 bytes are the byte at which the hole at that sector ends.
  */
-export const COPY = { DATA: 0, TARGET_DATA: 1, NEXT_DATA: 2 } as const;
+export const COPY = { DATA: 0, TARGET_DATA: 1, NEXT_DATA: 2, AS_IT_IS: 3 } as const;
 
 /** `flags` of P_VOTERS. */
 export const VOTERS_FLAG = { HAS_WISH: 1, MATCHES_DISK: 2, QUORUM_OFF: 4 } as const;

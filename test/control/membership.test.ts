@@ -54,12 +54,19 @@ test('a report comes back from the wire as it was, and a list that no node sends
     fc.option(voters, { nil: undefined }),
     fc.boolean(),
     (one, wish, flag) => {
-      const report = { membership: one, wish, matchesDisk: flag, usesQuorum: !flag, leaseTerm: 250 };
+      const report = {
+        membership: one,
+        wish,
+        matchesDisk: flag,
+        usesQuorum: !flag,
+        leaseTerm: 250,
+        votedUuid: 6n,
+      };
       expect(reportOf(fieldsOf(report))).toEqual(report);
     },
   );
   await fc.assert(holds, { seed: SEED });
-  const fields = { origin: 1n, wishedDisks: 0, wishedDiskless: 0, flags: 0, leaseTerm: 250 };
+  const fields = { origin: 1n, wishedDisks: 0, wishedDiskless: 0, flags: 0, leaseTerm: 250, votedUuid: 6n };
   const bothSeats = (1n << 32n) | 1n;
   for (const sets of [[], [1n], [64n, 1n, 32n, 1n], [2n ** 60n, 1n], [32n, bothSeats]])
     expect(reportOf({ ...fields, sets })).toBeUndefined();

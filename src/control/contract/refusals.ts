@@ -29,6 +29,8 @@ export const connectionRefusals = {
   'peer-lacks-writes': { volume: 'number' },
   /** This node has voted for a Primary that is lost, and the peer lacks what that one wrote. */
   'behind-lost-primary': { volume: 'number' },
+  /** This node's disk is older than the peer has seen it, and the peer has no disk that certainly replaces it. */
+  'disk-set-back': { volume: 'number' },
   'two-primaries': {},
   /** A program reads the device on this Secondary, and the other side has a Primary. */
   'held-open': {},

@@ -112,6 +112,20 @@ function stepsAfter(
         { first: stopReaders(subject), ...adjust },
         { where: peer, ...adjust },
       ];
+    case 'disk-set-back':
+      return [
+        askCluster(subject),
+        {
+          first: 'Start the other hosts that have a disk. Go on only if that does not help.',
+          command: inTurn(
+            drbdadm('disconnect', subject.resource.name),
+            drbdadm('invalidate', subject.resource.name),
+            drbdadm('connect', subject.resource.name),
+          ),
+          effect: `resyncs all data of this host from the others`,
+          loses: 'what was written on this host since it was restored',
+        },
+      ];
     case 'refused-by-peer':
       return [
         askThere(subject, peer),

@@ -133,6 +133,10 @@ function dataRefusalWords(
       return {
         words: `the last Primary is missing, and neither this host nor ${peer} has its latest writes`,
       };
+    case 'disk-set-back':
+      return {
+        words: `the disk of this host is older than ${peer} has seen it, so it was restored from a snapshot or a copy; it waits for a disk that has all newer writes`,
+      };
     case 'peer-lacks-writes':
       return {
         words: `${peer} may have lost writes in a restart or a disk failure, and this host has no UpToDate disk to resync them from`,

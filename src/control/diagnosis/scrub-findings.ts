@@ -19,6 +19,10 @@ export function verdictText({ groups, wrong, wasWrong, kept, unreadable = [], co
     unreadable.length > 0 && `unreadable on ${listed(unreadable)}`,
     groups.length === 0 && 'no disk has a copy',
     isTie && `no majority: ${groups.map(listed).join(' against ')}`,
+    isTie &&
+      !wasWrong &&
+      (groups[0]?.length ?? 0) > (groups[1]?.length ?? Infinity) &&
+      'a disk that is missing, or was filled from another one since the last clean scrub, decides nothing',
     isTie && wasWrong && `it was wrong on ${listed(wasWrong)} before, and a resync may have copied that`,
     isTie && kept !== undefined && `${kept} was chosen, but nothing is overwritten yet`,
     differing.length > 0 && `wrong on ${listed(differing)}`,

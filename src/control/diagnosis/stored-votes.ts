@@ -23,7 +23,8 @@ export function loneSurvivor(
   );
   const answers = (other: ConnectionSnapshot): boolean =>
     isConnected(other) || connectionRefusal(subject, other) !== undefined;
-  if (others.length === 0 || others.some(answers)) return undefined;
+  if (others.some(answers)) return undefined;
+  if (others.length === 0) return replacedNewestDisk(subject, peerName(survivor));
   const [peer, missing] = [peerName(survivor), listed(others.map(peerName))];
   return {
     id: 'blank-disk-waits',
@@ -100,3 +101,23 @@ function unstoredVote({ facts, host, resource }: Case): readonly Finding[] {
     },
   ];
 }
+
+/** No other disk exists that could come back. */
+const replacedNewestDisk = ({ host, resource }: Case, peer: string): Finding => ({
+  id: 'blank-disk-waits',
+  weight: Weight.Broken,
+  title: `its blank disk gives ${peer} no quorum`,
+  meaning:
+    `The disk of ${host} is blank, and ${peer} has no quorum. The former disk of ${host} may have had writes that ${peer} has missed. ` +
+    `Unless the tiebreaker knows that it had none, ${host} refuses to connect.`,
+  data: `Nothing is lost while the former disk of ${host} can be put back.`,
+  steps: [
+    {
+      where: peer,
+      first: `only if the tiebreaker is running or gone for good, and the former disk of ${host} is lost`,
+      command: inTurn(drbdadm('primary', '--force', resource.name), drbdadm('secondary', resource.name)),
+      effect: `declares the data of ${peer} the newest; ${host} then connects and is resynced`,
+      loses: `all writes that ${peer} has missed`,
+    },
+  ],
+});

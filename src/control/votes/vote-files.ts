@@ -20,6 +20,8 @@ export interface Vote {
   readonly minor: number;
   readonly uuid: bigint;
   readonly membership: Membership;
+  /** By node id: how far each disk had got (metadata/stamps.ts). */
+  readonly stamps?: readonly number[] | undefined;
   /** Milliseconds since 1970 at which the volume was taken down with no disk that is older than the vote. */
   readonly releasedAt?: number | undefined;
   /** The backing disk at that time. */
@@ -84,15 +86,15 @@ function parseMembership(origin: unknown, voters: readonly Record<string, unknow
 /** Undefined if the text is damaged, or is not that of the file with this name. */
 export function parseVote(name: string, text: string): Vote | undefined {
   try {
-    const { resource, volume, minor, uuid, releasedAt, disk, origin, voters } = JSON.parse(text);
+    const { resource, volume, minor, uuid, releasedAt, disk, origin, voters, stamps } = JSON.parse(text);
     const isValid =
       [resource, disk ?? ''].every((one) => typeof one === 'string') &&
-      [volume, minor, releasedAt ?? 0].every(Number.isSafeInteger) &&
+      [volume, minor, releasedAt ?? 0, ...(stamps ?? [])].every(Number.isSafeInteger) &&
       isHex64(uuid) &&
       name === voteFileName(resource, volume);
     const membership = origin === undefined ? NO_MEMBERSHIP : parseMembership(origin, voters);
     return isValid
-      ? { resource, volume, minor, uuid: fromHex64(uuid), membership, releasedAt, disk }
+      ? { resource, volume, minor, uuid: fromHex64(uuid), membership, stamps, releasedAt, disk }
       : undefined;
   } catch {
     return undefined;

@@ -4,9 +4,11 @@ import {
   covering,
   type Damage,
   endOf,
+  joined,
   overlaps,
   type Range,
   type Suspect,
+  unpacked,
 } from '../../control/scrub/findings';
 import { type OldData, type ScrubOrder } from '../../control/scrub/scrub-line';
 import { type ErrnoCode, type Scheduler } from '../../engine/ports';
@@ -93,6 +95,19 @@ export class Inspection {
   }
 
   *run(): Steps {
+    yield* this.inspect();
+    this.shutOutDamage();
+  }
+  /** What the majority has shown to be wrong, and is not repaired, must not be read or copied from now on. */
+  private shutOutDamage(): void {
+    const { volume, order } = this.inspector;
+    for (const { wrong, unreadable, ...range } of joined(this.damaged).flatMap(unpacked))
+      volume.noteDamaged(
+        range,
+        wrong.filter((host) => host !== order.keep && !unreadable?.includes(host)),
+      );
+  }
+  private *inspect(): Steps {
     const { volume, scheduler } = this.inspector;
     for (let looks = 0, pause = 0; looks < LOOKS; looks++) {
       const [span] = covering(this.having('open', 'rewritten'), 1);
@@ -162,7 +177,8 @@ export class Inspection {
       if (hosts.some((host) => !copies.has(host))) return [];
       const wasWrong = known?.find(overlaps(block))?.hosts;
       const verdict =
-        verdictOn(copies, disks, wasWrong, order.keep) ?? this.copiedDamage(block, copies, wasWrong);
+        verdictOn(copies, disks, wasWrong, order.keep, volume.copiedAt(block.offset)) ??
+        this.copiedDamage(block, copies, wasWrong);
       if (verdict === undefined) block.outcome = 'equal';
       block.failures = verdict?.unreadable !== undefined && isQuiet(block) ? block.failures + 1 : 0;
       if (verdict === undefined || !isQuiet(block) || (verdict.unreadable && block.failures < FAILED_LOOKS))

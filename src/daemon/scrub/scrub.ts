@@ -119,6 +119,8 @@ class Run implements Inspector {
     const unreadable = [...repaired, ...damaged].filter((one) => one.unreadable !== undefined);
     const hasPassed = (error: ReadError): boolean =>
       !unreadable.some((one) => overlaps(one)(error) && one.unreadable?.includes(error.host) === true);
+    if (damaged.length === 0 && this.missing.size === 0)
+      this.volume.noteEqual({ offset, length: reached - offset });
     this.tell({
       type: 'stretch',
       offset,

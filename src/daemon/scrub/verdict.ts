@@ -7,13 +7,14 @@ export type Verdict = Pick<Damage, 'groups' | 'wrong' | 'wasWrong' | 'kept' | 'u
 /**
  * More than half of all `disks` have to agree, missing ones included: these may side with the others. One that `wasWrong`
  * has no vote, and one that cannot read the block does not count. Only without such a majority does `keep` decide.
- * Undefined: the copies are equal.
+ * A disk that was `copied` from a host adds nothing to that host's vote. Undefined: the copies are equal.
  */
 export function verdictOn(
   copies: Copies,
   disks: number,
   wasWrong: readonly string[] | undefined,
   keep?: string,
+  copied?: ReadonlyMap<string, readonly string[]>,
 ): Verdict | undefined {
   const kinds: { readonly data: Uint8Array; readonly hosts: string[] }[] = [];
   const unreadable: string[] = [];
@@ -30,9 +31,10 @@ export function verdictOn(
     ...groups.filter((hosts) => hosts !== right).flat(),
     ...unreadable,
   ];
-  const majority = groups.find(
-    (hosts) => 2 * hosts.filter((host) => !wasWrong?.includes(host)).length > disks - unreadable.length,
-  );
+  const votes = (host: string, _: number, group: readonly string[]): boolean =>
+    !wasWrong?.includes(host) &&
+    (groups.length < 2 || !copied?.get(host)?.some((source) => group.includes(source)));
+  const majority = groups.find((hosts) => 2 * hosts.filter(votes).length > disks - unreadable.length);
   if (majority !== undefined) return { ...seen, wrong: against(majority) };
   const chosen = groups.find((hosts) => keep !== undefined && hosts.includes(keep));
   return chosen === undefined

@@ -65,8 +65,8 @@ export class HostVotes implements StoredVotes {
     return this.votes.load();
   }
   recall(resource: string, volume: number): EngineVote {
-    const { uuid = 0n, membership = NO_MEMBERSHIP } = this.votes.get(resource, volume) ?? {};
-    return { uuid: this.votes.isUnreadable(resource, volume) ? UNKNOWN_UUID : uuid, membership };
+    const { uuid = 0n, membership = NO_MEMBERSHIP, stamps } = this.votes.get(resource, volume) ?? {};
+    return { uuid: this.votes.isUnreadable(resource, volume) ? UNKNOWN_UUID : uuid, membership, stamps };
   }
   store(resource: string, volume: number, vote: EngineVote, done: (isStored: boolean) => void): void {
     const minor = this.host().resources.get(resource)?.volume(volume)?.minor ?? -1;

@@ -43,6 +43,7 @@ import { noteUnseenDisk, whenVotersHaveSeenDisk } from './await-voters';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { isAttaching } from './stored-result';
 import { tellUnusedDisk } from './unused-disk';
+import { admitsDisk } from '../handshake/set-back';
 
 export function attach(device: Device, request: AttachOrder, tell: Answer): void {
   if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching)
@@ -90,6 +91,9 @@ function abandon(device: Device, backing: BackingDevice, refusal: ControlReply, 
   );
 }
 
+const SET_BACK =
+  'This disk was restored from a snapshot or a copy, and no connected disk can replace its data. Connect the other disks first.';
+
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
   const giveUp = (code: number, ...info: string[]): void =>
@@ -124,6 +128,7 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   const ifUsable = (step: () => void) => (error: ErrnoCode) =>
     error !== 0 || backing.leaving ? giveUp(ErrorCode.MetaIo) : step();
   const recovered = ifUsable(() => {
+    if (!admitsDisk(device)) return giveUp(ErrorCode.DataNotCurrent, SET_BACK);
     doubtUnsyncedBlocks(device, backing);
     negotiate(device, backing, tellUnusedDisk(device, backing, answer));
   });

@@ -18,6 +18,7 @@ import {
   onVolume,
   pauseReading,
   peerFault,
+  reconnectBecause,
   type VolumeHandler,
 } from '../model/packet-handler';
 import { uuidsOfPacket } from '../model/peer-uuids';
@@ -38,6 +39,9 @@ import { adoptPostponedSizes, receiveSizes } from './receive-sizes';
 import { receiveRole, receiveState } from './receive-state';
 import { reportOf } from '../model/voters-report';
 import { noteVotersReport, reviewMembership } from '../uuid/change-membership';
+import { findsUsSetBack } from '../facts/set-back';
+import { noteReportedStamp } from '../uuid/stamps';
+import { noteReportedCopyRecord } from '../uuid/copy-record';
 
 /** The peer has refused the connection for good (engine.md 5.4). */
 function receiveDisconnect(connection: Connection): HandlerResult {
@@ -121,6 +125,15 @@ function onVoters(peerDevice: PeerDevice, packet: PacketOf<'P_VOTERS'>): Handler
   return 'ok';
 }
 
+/** A disk that the peer attaches may know more of ours than its node did. The next handshake decides. */
+function onStamp(peerDevice: PeerDevice, { given, seen }: PacketOf<'P_STAMP'>): HandlerResult {
+  noteReportedStamp(peerDevice, { given, seen });
+  const isInUse =
+    peerDevice.now.repl > ReplicationState.Off && peerDevice.device.now.disk >= DiskState.Negotiating;
+  if (!isInUse || !findsUsSetBack(peerDevice)) return 'ok';
+  return reconnectBecause(peerDevice, 'The peer has seen a later state of our disk');
+}
+
 function receiveReplication(peerDevice: PeerDevice, { enable }: PacketOf<'P_ENABLE_REPLICATION'>): void {
   if (enable === 0) noteReplicationStopped(peerDevice);
   const options = { tag: 'enable-replication', hard: true, verbose: true };
@@ -149,6 +162,8 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
 const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_SYNC_PARAM89', receiveSyncParameters),
   onVolume('P_VOTERS', onVoters),
+  onVolume('P_STAMP', onStamp),
+  onVolume('P_COPY_RECORD', noteReportedCopyRecord),
   onVolume('P_SIZES', receiveSizes),
   onVolume('P_UUIDS110', onUuids),
   onVolume('P_CURRENT_UUID', onCurrentUuid),

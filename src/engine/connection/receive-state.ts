@@ -59,6 +59,7 @@ import { noteAttachAnswer, stopAwaitingAttachAnswer } from '../state/sanitize-at
 import { changeState, refreshDerivedState, setState } from '../state/transaction';
 import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { answerIfReady } from '../twopc/participant';
+import { handleSetBack } from '../handshake/set-back';
 
 /** The peer's state word, decoded. */
 export interface PeerState {
@@ -244,6 +245,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     peerDevice.session.uuidsReceived &&
     announced.disk >= DiskState.Negotiating &&
     device.now.disk >= DiskState.Negotiating;
+  if (connecting && handleSetBack(peerDevice, state.disk)) return 'retry';
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
     if (exposeUuidOf(peerDevice)) return 'retry';
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');

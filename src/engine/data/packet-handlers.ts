@@ -60,6 +60,8 @@ import {
 } from './writes/receive-writes';
 import { noteWriteWithoutUs } from '../send/transfer-log';
 import { awaitsNewSize, handleWithNewSize } from '../size/undecided-resize';
+import { noteFoundEqual } from '../uuid/copy-record';
+import { noteDamaged } from './reads/read-errors';
 
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
@@ -152,6 +154,7 @@ function serve(peerDevice: PeerDevice, packet: RequestFields, purpose: ReadPurpo
   return purpose === 'resync' ? sendAck(peerDevice, 'P_RS_CANCEL', block) : handleWithNewSize(peerDevice);
 }
 const handleCopyRequest = onVolume('P_COPY_REQUEST', (peerDevice, packet) => {
+  if (packet.wanted === COPY.AS_IT_IS) return serve(peerDevice, packet, 'scrub');
   if (packet.wanted !== COPY.NEXT_DATA)
     return serve(peerDevice, packet, packet.wanted === COPY.TARGET_DATA ? 'target-copy' : 'copy');
   return serveNextData(peerDevice, { ...packet, sectors: 1 });
@@ -296,6 +299,8 @@ export const dataVolumeHandlers: ReadonlyMap<PacketName, VolumeHandler> = new Ma
     session.scrubNotes++;
     resource.host.settings.onScrubNote?.(resource.name, device.vnr, note.slice());
   }),
+  onVolume('P_FOUND_EQUAL', ({ device }, range) => noteFoundEqual(device, range)),
+  onVolume('P_FOUND_DAMAGED', ({ device }, { sector, sectors }) => noteDamaged(device, { sector, sectors })),
   onVolume('P_PEERS_IN_SYNC', (peerDevice, { mask, sector, size, asOf }) => {
     peersInSync(peerDevice, mask, { sector, sectors: size / 512 }, asOf);
   }),

@@ -70,6 +70,9 @@ export class BackingDevice implements MetaDataTarget {
   looks: (() => void)[] | undefined;
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
   sizeToPersist: number | undefined;
+  onWrite: (() => void) | undefined;
+  /** Most of its blocks are still right, so resyncs compare checksums. */
+  wasSetBack = false;
   /** Empty until `loadBitmap`. */
   bitmap = this.emptyBitmap(0);
   /** What a verify has found. Each change is followed by `storeDiffering()`. */
@@ -225,10 +228,11 @@ export class BackingDevice implements MetaDataTarget {
 
   // --- data
 
-  readData(sector: number, into: Uint8Array, waiter: DiskWaiter): void {
+  /** `toCompare`: for a scrub or a verify, which may see damaged blocks. */
+  readData(sector: number, into: Uint8Array, waiter: DiskWaiter, toCompare = false): void {
     const sectors = into.length / 512;
     if (!this.bad.overlaps(sector, sectors)) return this.dataDisk.read(sector * 512, into, waiter);
-    if (this.bad.findLost(sector, sectors))
+    if (this.bad.holdsWrongData(sector, sectors) && !(toCompare && this.bad.isOnlyUntouched(sector, sectors)))
       return this.scheduler.soon({ run: () => waiter.onDiskDone(Errno.EIO) });
     const onDiskDone: Done = (error) => {
       if (error === 0) this.bad.noteReadable(sector, sectors);
@@ -245,6 +249,7 @@ export class BackingDevice implements MetaDataTarget {
   }
   /** Wraps the waiter of a write. A write that replaces lost sectors completes only when the stored superblock no longer lists them. */
   healing(sector: number, sectors: number, waiter: DiskWaiter): DiskWaiter {
+    this.onWrite?.();
     if (!this.bad.overlaps(sector, sectors)) return waiter;
     const done: Done = (error) => waiter.onDiskDone(error);
     const heal = (): void => (this.bad.noteWritten(sector, sectors) ? this.writeSuperblock(done) : done(0));

@@ -160,6 +160,7 @@ export const summaryOf = (superblock: Superblock09) => ({
   currentUuid: superblock.currentUuid,
   effectiveSize: superblock.effectiveSize,
   absent: absentNodes(superblock),
+  stamps: superblock.stamps,
 });
 
 /** The nodes that this superblock does not require for quorum after a restart. */

@@ -9,6 +9,8 @@ import { type Device, type PeerDevice, type Resource, wantsBitmap } from '../mod
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 import { hasNode, NO_NODES, nodesIn, nodesOf } from '../node-mask';
 import { missesFarWrites } from './far-primaries';
+import { type SeenDisk } from '../model/stored-vote';
+import { type VotersReport } from '../model/voters-report';
 
 /** The disk is detached, or will be as soon as its last request has finished. */
 export const isDetached = (disk: DiskState): boolean =>
@@ -75,7 +77,38 @@ export function isVoteVoid(device: Device, seen = device.vote.seenSince): boolea
   const lacksIt = ({ peerNodeId, now: { repl, pdsk } }: PeerDevice): boolean =>
     hasNode(vote.unknownTo, peerNodeId) &&
     ((repl > ReplicationState.Off && pdsk >= DiskState.Inconsistent) || hasNode(seen, peerNodeId));
-  return isSeen && peerDevices.filter(wantsBitmap).every(lacksIt);
+  return isSeen && peerDevices.filter(wantsBitmap).every(lacksIt) && !mayHaveLostNewestDisk(device);
+}
+
+/**
+ * A blank disk stands beside one that has voted in this cluster, but not for its newest UUID. That UUID may have been on the disk that was
+ * replaced, so going back to the older data takes the operator's word. A node that has lost its vote too asks the tiebreakers.
+ */
+function mayHaveLostNewestDisk(device: Device): boolean {
+  const { vote, peerDevices } = device;
+  const disks = peerDevices.filter(wantsBitmap);
+  const hasVotedWithout = ({ votedUuid, membership: { origin } }: VotersReport): boolean =>
+    votedUuid !== 0n &&
+    disks.some(
+      ({ votersReport: report, uuids }) =>
+        report?.matchesDisk === true &&
+        report.membership.origin === origin &&
+        uuids !== undefined &&
+        relationTo(uuids, votedUuid) === 'unknown',
+    );
+  const isOwnBlank = sameUuid(currentUuidOf(device), UUID_JUST_CREATED);
+  if (vote.uuid !== 0n) {
+    const seenAs = (kind: SeenDisk): boolean =>
+      disks.some(({ peerNodeId }) => vote.seenAs.get(peerNodeId) === kind);
+    return (isOwnBlank || seenAs('blank')) && seenAs('voter');
+  }
+  if (!isOwnBlank || disks.length % 2 === 0 || !disks.some(({ votersReport }) => votersReport?.matchesDisk))
+    return false;
+  return peerDevices
+    .filter((peer) => !wantsBitmap(peer) && peer.options.peerTiebreaker)
+    .some(({ now, votersReport: report }) =>
+      report === undefined ? now.repl === ReplicationState.Off : hasVotedWithout(report),
+    );
 }
 
 /** This node has voted for a UUID, or followed one while diskless, that its disk does not know. A disk that may have it is missing. */

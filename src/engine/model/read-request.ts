@@ -28,7 +28,7 @@ export class ReadRequest implements DiskWaiter, Task {
     readonly sectors: number,
     readonly into: Uint8Array,
     readonly waiter: IoWaiter,
-    readonly wanted: 'any-disk' | 'copy' | 'target-copy' | 'digest' | 'next-data' = 'any-disk',
+    readonly wanted: 'any-disk' | 'copy' | 'target-copy' | 'scrub' | 'digest' | 'next-data' = 'any-disk',
   ) {}
 
   onDiskDone(error: ErrnoCode): void {

@@ -17,7 +17,8 @@ export function noteVolumeRefusal(
     | 'primary-is-older'
     | 'not-exposed-data'
     | 'peer-lacks-writes'
-    | 'behind-lost-primary',
+    | 'behind-lost-primary'
+    | 'disk-set-back',
 ): void {
   noteRefusal(connection, { kind, volume: device.vnr });
 }

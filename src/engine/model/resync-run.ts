@@ -129,9 +129,10 @@ abstract class CountedRun {
 
 function uuidSharedWithCrashedPrimary(peer: PeerDevice): bigint | undefined {
   const { CRASHED_PRIMARY, INCONSISTENT, DISCARD_MY_DATA } = UUID_FLAG;
-  const flags = peer.peerFlags & (CRASHED_PRIMARY | INCONSISTENT | DISCARD_MY_DATA);
+  const hasCrashed = (peer.peerFlags & CRASHED_PRIMARY) !== 0n || peer.device.crashedPrimary;
+  const isConsistent = (peer.peerFlags & (INCONSISTENT | DISCARD_MY_DATA)) === 0n;
   const isUnchanged = peer.session.writtenBefore === peer.device.io.writtenSectors;
-  return flags === CRASHED_PRIMARY && isUnchanged ? peer.peerUuid : undefined;
+  return hasCrashed && isConsistent && isUnchanged ? peer.peerUuid : undefined;
 }
 
 /** The sync source only replies to the target's requests. */
@@ -141,8 +142,8 @@ export class SourceRun extends CountedRun {
   outdatedReplies: readonly SectorRange[] = [];
 
   /**
-   * Set if the target is a crashed Primary whose disk was consistent under this current UUID, and nothing was written here
-   * since the handshake. While the UUID stays ours, the blocks to resync differ at most in writes that were not flushed.
+   * Set if one side is a crashed Primary, the target's disk was consistent under this current UUID, and nothing was written
+   * here since the handshake. While the UUID stays ours, the blocks to resync differ at most in writes that were not flushed.
    */
   readonly sharedUuid = uuidSharedWithCrashedPrimary(this.peerDevice);
 

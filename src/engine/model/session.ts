@@ -6,6 +6,7 @@ import { type DiskState, ReplicationState, type Role } from '../../control/contr
 import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 import { type NodeMask } from '../node-mask';
 import { type VotersReport } from './voters-report';
+import { type CopyRecord } from '../../metadata/copy-record';
 
 /** A Primary has replaced one current UUID by the next, without the `weak` nodes. */
 export interface CreatedUuid {
@@ -53,6 +54,15 @@ export class Session {
 
   /** Our last P_VOTERS. */
   toldVoters: VotersReport | undefined;
+
+  /** Our last P_STAMP. */
+  toldStamp: { readonly given: number; readonly seen: number } | undefined;
+  /** The peer's last P_STAMP. */
+  reportedStamp: Session['toldStamp'];
+
+  /** The last P_COPY_RECORD that we have sent, and the peer's. */
+  toldCopyRecord: CopyRecord | undefined;
+  reportedCopyRecord: CopyRecord | undefined;
 
   /** P_SCRUB_NOTE packets received. */
   scrubNotes = 0;

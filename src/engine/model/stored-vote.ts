@@ -19,8 +19,12 @@ export interface VoteOwner {
   readonly unregistered: boolean;
 }
 
-const sameVote = (a: Vote, b: Vote): boolean =>
+/** `voter`: its node has voted for its UUID in our membership, so it is no disk of a new resource, and none that was rolled back. */
+export type SeenDisk = 'blank' | 'voter' | 'other';
+
+const sameDecision = (a: Vote, b: Vote): boolean =>
   a.uuid === b.uuid && sameMembership(a.membership, b.membership);
+const sameVote = (a: Vote, b: Vote): boolean => sameDecision(a, b) && a.stamps === b.stamps;
 
 export class StoredVote {
   /** Its UUID has `doubtsAbsence` as the lowest bit. */
@@ -28,11 +32,15 @@ export class StoredVote {
   private durable: Vote;
   /** `failing`: the node must not vote, and stores keep being tried. */
   private stage: 'stored' | 'storing' | 'failing' = 'stored';
+  /** More than stamps has changed since the vote was last stored. */
+  private isDeciding = false;
   private waiters: (() => void)[] = [];
   /** Nodes whose disks did not have the voted UUID, as a current or former one, when we last saw them. */
   unknownTo: NodeMask = NO_NODES;
   /** Nodes seen after the last disk that may have had the voted UUID. That disk may have resynced any other before it was replaced. */
   seenSince: NodeMask = NO_NODES;
+  /** By node id: what its disk was when we last saw it. */
+  readonly seenAs = new Map<number, SeenDisk>();
 
   /** `onProgress` is called when a store has ended and when storing begins to fail, before any waiter. */
   constructor(
@@ -58,9 +66,12 @@ export class StoredVote {
   get storedMembership(): Membership {
     return this.durable.membership;
   }
-  /** Whatever relies on the vote has to wait. */
+  get stamps(): readonly number[] {
+    return this.wanted.stamps ?? [];
+  }
+  /** Whatever relies on the vote has to wait. Nothing waits for stamps. */
   get isStoring(): boolean {
-    return this.stage === 'storing';
+    return this.stage === 'storing' && this.isDeciding;
   }
   /** The host's storage fails or hangs. Nothing waits for it: the node has neither quorum nor peers until it works again. */
   get isFailing(): boolean {
@@ -75,8 +86,13 @@ export class StoredVote {
     this.want({ ...this.wanted, membership });
   }
 
+  setStamps(stamps: readonly number[]): void {
+    this.want({ ...this.wanted, stamps });
+  }
+
   /** Records whether a disk may have the voted UUID. A blank one may have been resynced and replaced again since we last saw it. */
-  noteSeen(node: number, mayKnowIt: boolean, mayBeNew: boolean): void {
+  noteSeen(node: number, mayKnowIt: boolean, mayBeNew: boolean, kind: SeenDisk): void {
+    this.seenAs.set(node, kind);
     const lackedIt = mayBeNew ? this.unknownTo & this.seenSince : this.unknownTo;
     if (!mayKnowIt && !hasNode(lackedIt, node)) this.seenSince = NO_NODES;
     this.seenSince |= nodeBit(node);
@@ -90,6 +106,7 @@ export class StoredVote {
   }
 
   private want(vote: Vote): void {
+    this.isDeciding ||= !sameDecision(vote, this.wanted);
     this.wanted = vote;
     if (this.port === undefined) this.durable = vote;
     else if (this.stage === 'stored' && !sameVote(vote, this.durable)) {
@@ -111,6 +128,7 @@ export class StoredVote {
   private enter(stage: 'stored' | 'failing'): void {
     if (stage === this.stage) return;
     this.stage = stage;
+    if (stage === 'stored') this.isDeciding = false;
     if (!this.owner.unregistered) this.onProgress();
     for (const waiter of this.waiters.splice(0)) this.whenStored(waiter);
   }

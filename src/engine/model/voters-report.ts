@@ -15,6 +15,8 @@ export interface VotersReport {
   readonly wish: Voters | undefined;
   /** The node's disk has the UUID of its vote, so the membership belongs to these data and not to an earlier resource of that name. */
   readonly matchesDisk: boolean;
+  /** The UUID of the node's vote when it sent this. A change alone is not reported. */
+  readonly votedUuid: bigint;
   readonly usesQuorum: boolean;
   /** Milliseconds for which an answered ping binds the node (state/leases.ts). */
   readonly leaseTerm: number;
@@ -34,7 +36,15 @@ export function isNewReport(report: VotersReport, told: VotersReport): boolean {
   );
 }
 
-export const fieldsOf = ({ membership, wish, matchesDisk, usesQuorum, leaseTerm }: VotersReport): Fields => ({
+export const fieldsOf = ({
+  membership,
+  wish,
+  matchesDisk,
+  usesQuorum,
+  leaseTerm,
+  votedUuid,
+}: VotersReport): Fields => ({
+  votedUuid,
   leaseTerm,
   origin: membership.origin,
   wishedDisks: Number(wish?.disks ?? 0n),
@@ -56,6 +66,7 @@ export function reportOf({
   wishedDiskless,
   flags,
   leaseTerm,
+  votedUuid,
   sets: words,
 }: Fields): VotersReport | undefined {
   const sets = Array.from({ length: Math.floor(words.length / 2) }, (_, index): VoterSet => {
@@ -73,5 +84,6 @@ export function reportOf({
     matchesDisk: (flags & VOTERS_FLAG.MATCHES_DISK) !== 0,
     usesQuorum: (flags & VOTERS_FLAG.QUORUM_OFF) === 0,
     leaseTerm,
+    votedUuid,
   };
 }

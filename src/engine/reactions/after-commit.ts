@@ -16,6 +16,7 @@ import { whenAll } from '../when-all';
 import { storeVote } from '../uuid/store-vote';
 import { followMembership } from '../uuid/change-membership';
 import { followServedSize } from '../size/persist-size';
+import { followStamps } from '../uuid/stamps';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {
@@ -33,6 +34,7 @@ export function afterCommit(change: StateChange): void {
   afterDeferred(resource, () => awaitStoredUuids(resource));
   afterDeferred(resource, () => runDeferred(change));
   resource.devices.forEach(followMembership);
+  afterDeferred(resource, () => resource.devices.forEach(followStamps));
   wakeStateWaiters(resource);
 }
 

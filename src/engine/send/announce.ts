@@ -34,6 +34,7 @@ import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask
 import { peerDeviceOptions } from '../options';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
 import { sendVoters } from './tell-voters';
+import { sendCopyRecord, sendStamp } from './tell-stamp';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -209,6 +210,8 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   const { device, connection } = peerDevice;
   if (connection.capabilities.speaks84)
     return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
+  sendStamp(peerDevice);
+  sendCopyRecord(peerDevice);
   const superblock = announcedBacking(device)?.superblock;
   if (superblock === undefined) {
     const nodes = withKeptVote(peerDevice, weak ?? weakNodes(committedDevice(device), 'old'));

@@ -10,6 +10,7 @@ const ownReport = (device: Device): Omit<VotersReport, 'leaseTerm'> => ({
   membership: device.vote.storedMembership,
   wish: wishedVoters(device),
   matchesDisk: ownDiskKnowsVote(device),
+  votedUuid: device.vote.uuid,
   usesQuorum: device.resource.usesQuorum,
 });
 

@@ -8,6 +8,8 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
 import { logLine } from '../model/object-log';
 import { dropForeignMembership, reviewMembership } from './change-membership';
+import { type SeenDisk } from '../model/stored-vote';
+import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 
 /** Writes, confirmations of a new current UUID and replies in two-phase commits wait until the vote is stored. */
 export function storeVote(device: Device): void {
@@ -49,5 +51,12 @@ export function noteDiskSeen(peer: PeerDevice, disk: DiskState): void {
   const { device, now, peerNodeId } = peer;
   const mayBeNew = disk === DiskState.Inconsistent && (now.repl === ReplicationState.Off || now.pdsk < disk);
   if (disk >= DiskState.Inconsistent)
-    device.vote.noteSeen(peerNodeId, knowsVote(peer) || ownDiskKnowsVote(device), mayBeNew);
+    device.vote.noteSeen(peerNodeId, knowsVote(peer) || ownDiskKnowsVote(device), mayBeNew, kindOfDisk(peer));
+}
+function kindOfDisk({ peerUuid, votersReport, device }: PeerDevice): SeenDisk {
+  if (sameUuid(peerUuid, UUID_JUST_CREATED)) return 'blank';
+  const { origin } = device.vote.membership;
+  return origin !== 0n && votersReport?.matchesDisk && votersReport.membership.origin === origin
+    ? 'voter'
+    : 'other';
 }

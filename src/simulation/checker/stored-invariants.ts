@@ -16,6 +16,7 @@ import { missingBy, type When, type Write } from './ledger';
 import { sectorBytes, sectorsPerBlock } from './tagged-sectors';
 import { offsetOf, volumeOf } from '../managed/write-ledger';
 import { resourceName } from '../cluster/requests';
+import { isKnownAsSetBack } from './stored-stamps';
 
 /** One disk, as a power cut would leave it. */
 interface Stored {
@@ -51,7 +52,7 @@ export function brokenBy(
     const asAcknowledged = disks.map((disk) =>
       isLost && excused.includes(disk.node) ? { ...disk, hasWrite: true } : disk,
     );
-    for (const behind of lacking) {
+    for (const behind of lacking.filter(({ node }) => !isKnownAsSetBack(node, volumeOf(write)))) {
       const wrong =
         takenForCurrent(primary, behind, asAcknowledged, isFlushed ? volumeOf(write) : undefined) ??
         uncovered(behind, disks, write, when);
@@ -178,7 +179,7 @@ function twoQuorums(primary: ManagedNode, disks: readonly Stored[], volume: numb
         !knowsBetter(node, rival, disks, node.machine.votes.recall(resourceName, volume).uuid);
       const voters = others.map(({ node }) => node).filter(votes);
       const isEnough = disks.every((disk) => voters.includes(disk.node) || leftOutBy(rival).includes(disk));
-      if (isEnough || 2 * voters.length > disks.length)
+      if (isEnough || (voters.length > 0 && isMajority(rival.node, voters, volume)))
         return `and both ${one.node.letter} and ${rival.node.letter} could get quorum, without each other`;
     }
   }
@@ -213,7 +214,7 @@ function blindVoters(
 /** This disk has just become UpToDate. */
 export function brokenByRaising(raised: ManagedNode): string | undefined {
   const write = missingBy(raised.cluster.ledger.lacksOn(raised)).find((one) => volumeOf(one) === 0);
-  if (write === undefined) return undefined;
+  if (write === undefined || isKnownAsSetBack(raised, 0)) return undefined;
   const disks = storedDisks(raised, write, 'stored');
   const behind = disks.find(({ node }) => node === raised);
   const { superblock } = raised.device?.backing ?? {};

@@ -141,8 +141,11 @@ function isUndecided({ io, resource }: Device, block: number): boolean {
 }
 
 export const engineSpeaking =
-  (protocolMax: number | undefined, onPeerAway?: Host['settings']['onPeerAway']): EngineFactory =>
+  (
+    protocolMax: number | undefined,
+    more?: Pick<Host['settings'], 'onPeerAway' | 'usesStamps'>,
+  ): EngineFactory =>
   (ports, nodeName, exportListener, onPeerFault) =>
-    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault, onPeerAway }));
+    new DrbdEngine(createHost(ports, { nodeName, protocolMax, exportListener, onPeerFault, ...more }));
 
 export const drbdEngine = engineSpeaking(undefined);

@@ -67,7 +67,10 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     const luck = layout.luck === undefined ? new EvenStream() : RandomStream.fromSeed(layout.luck);
     super(new World(1, traceSink, luck), layout, {
       volumes: layout.volumes ?? 1,
-      makeEngine: engineSpeaking(undefined, layout.awaitsRestarts === true ? awaitPeer : undefined),
+      makeEngine: engineSpeaking(undefined, {
+        onPeerAway: layout.awaitsRestarts === true ? awaitPeer : undefined,
+        usesStamps: layout.usesStamps,
+      }),
       dataSectors: DEVICE_BLOCKS * sectorsPerBlock,
     });
     this.patience = longestTimeout(layout);

@@ -22,6 +22,7 @@ import { type ManagedNode } from './managed-node';
 import { crash, reload } from './restart';
 import { memberSteps } from './member-steps';
 import { migrationSteps } from './migration-steps';
+import { snapshotSteps } from './snapshot-steps';
 
 /** The application is stopped first. What a refusal leaves half done is adjusted. */
 function down(node: ManagedNode): void {
@@ -120,6 +121,7 @@ export const managedSteps: Steps<ManagedCluster> = {
   ...commonSteps,
   ...memberSteps,
   ...migrationSteps,
+  ...snapshotSteps,
   ...onHost<ManagedCluster>({
     reload: ifIdle(reload),
     crash,

@@ -80,7 +80,7 @@ const LOST_BY_DISTANCE: readonly FindingKind[] = ['lost-write', 'stale-read', 'c
 function searchWorld(options: SearchOptions, name: string, random: RandomStream): Found | undefined {
   const world = WORLDS[name];
   const [layout, settings] = random.pick([...options.layouts]);
-  const ofWorld = ['promise data', ...(world?.settings(layout, random) ?? [])];
+  const ofWorld = ['promise data', 'stamps', ...(world?.settings(layout, random) ?? [])];
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const { lines, findings } = drawHistory([...settings, ...ofWorld], seed, {
     ...random.pick(options.limits),

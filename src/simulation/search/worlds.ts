@@ -5,6 +5,7 @@ import { type ManagedNode } from '../managed/managed-node';
 import { canReinstall, canSwapDisk } from '../managed/member-steps';
 import { canBeSecondPrimary, canSwitchTo, canTakeOver } from '../managed/migration-steps';
 import { type RandomStream } from '../world/random-stream';
+import { canSetBack, canTakeSnapshot } from '../managed/snapshot-steps';
 
 export interface World {
   /** Steps that come in between, and do not count as operations. */
@@ -64,6 +65,12 @@ export const WORLDS: Readonly<Record<string, World>> = {
     faults: ['fail-votes', 'power-off'],
     settings: () => [],
   },
+  snapshots: {
+    verbs: ['set-back', 'set-back', 'switch-over'],
+    opening: 'snapshot',
+    faults: ['power-off'],
+    settings: () => [],
+  },
   moves: {
     verbs: ['switch-over', 'stall'],
     settings: (layout, random) =>
@@ -81,6 +88,8 @@ const IS_POSSIBLE: Readonly<Record<string, (node: ManagedNode) => boolean>> = {
   'hand-over': canTakeOver,
   'swap-disk': canSwapDisk,
   reinstall: canReinstall,
+  snapshot: canTakeSnapshot,
+  'set-back': canSetBack,
   detach: (node) => node.isIdle && node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer)),
 };
 

@@ -20,6 +20,14 @@ export class HostVotes {
   readonly recall = (resource: string, volume: number): Vote =>
     this.stored.get(`${resource}/${volume}`) ?? { uuid: 0n, membership: NO_MEMBERSHIP };
 
+  /** Returns what sets the votes back to the present ones. */
+  snapshot(): () => void {
+    const votes = [...this.stored];
+    return () => {
+      this.clear();
+      for (const [name, vote] of votes) this.stored.set(name, vote);
+    };
+  }
   clear(): void {
     this.stored.clear();
   }

@@ -15,6 +15,7 @@ interface Layout {
   readonly slots?: number;
   readonly resource?: object;
   readonly net?: object;
+  readonly usesStamps?: boolean;
 }
 /** A request of the application; `error` is undefined until it has completed. */
 export interface Pending {
@@ -56,7 +57,9 @@ export class QuorumCluster {
     return added;
   }
   private newHost(id: number): TestHost {
-    return new TestHost(this.world, id, { slots: this.layout.slots });
+    const host = new TestHost(this.world, id, { slots: this.layout.slots });
+    host.usesStamps = this.layout.usesStamps === true;
+    return host;
   }
   private addPeer(host: TestHost, peer: TestHost): void {
     host.addPeer(peer, {

@@ -40,6 +40,7 @@ export class TestHost {
   protocolMax: number | undefined;
   /** 0: its peers take it for a kernel module. */
   extensions: bigint | undefined;
+  usesStamps = false;
   /** Of its bitmap. */
   sharedMemory: Uint32Array | undefined;
   onPeerAway: Host['settings']['onPeerAway'];
@@ -81,6 +82,7 @@ export class TestHost {
           nodeName: this.name,
           protocolMax: this.protocolMax,
           extensions: this.extensions,
+          usesStamps: this.usesStamps,
           onPeerFault: ({ kind, text }) => void this.peerFaults.push(`${kind}: ${text}`),
           onPeerAway: (connection) => this.onPeerAway?.(connection),
           exportListener: {

@@ -29,6 +29,7 @@ const ABOUT_DATA: readonly string[] = [
   'refused-by-peer',
   'not-exposed-data',
   'behind-lost-primary',
+  'disk-set-back',
 ];
 
 /**

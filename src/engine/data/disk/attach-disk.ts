@@ -21,6 +21,7 @@ import { handleReadError, watchBadBlocks } from '../reads/read-errors';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
 import { giveUpHangingDisk, handleDiskError, handleLostCache, patienceWithDisk } from './disk-errors';
+import { stampingWrites } from '../../uuid/stamps';
 
 export type AttachOrder = Attach & { readonly recovery?: Recovery };
 
@@ -61,6 +62,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
       backing.seekCopy = (block) => handleReadError(device, backing, block) !== 'failed';
+      backing.onWrite = stampingWrites(device);
       if (backing.superblock.lostSectors) watchBadBlocks(backing, device);
       waiter.onBackingOpened(backing);
     },

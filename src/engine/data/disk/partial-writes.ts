@@ -6,7 +6,7 @@ import { type BackingDevice } from '../../disk/backing-device';
 import { type Done, unlessFailed } from '../../disk/disk-batch';
 import { type SectorRange } from '../../model/sector-range';
 import { type DiskWaiter, Errno } from '../../ports';
-import { onePer } from '../one-per';
+import { onePer } from '../../one-per';
 
 const BLOCK_SECTORS = 8;
 /** Failed reads before the old data are given up. */

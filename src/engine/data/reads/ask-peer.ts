@@ -15,6 +15,7 @@ export const knowsBadBlocks = (peerDevice: PeerDevice): boolean =>
 /** The kind of P_COPY_REQUEST, if any. A refused read is retried as one, which shows that even a diskless node understands bad blocks. */
 function copyWanted({ wanted, refusedSince }: ReadRequest, peerDevice: PeerDevice): number | undefined {
   if (wanted === 'target-copy') return COPY.TARGET_DATA;
+  if (wanted === 'scrub' && knowsBadBlocks(peerDevice)) return COPY.AS_IT_IS;
   if (wanted === 'next-data') return COPY.NEXT_DATA;
   return refusedSince > 0 && knowsBadBlocks(peerDevice) ? COPY.DATA : undefined;
 }

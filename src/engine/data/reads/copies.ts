@@ -32,7 +32,7 @@ export const upToDateBacking = ({ now, backing }: Device): BackingDevice | undef
 export const upToDatePeers = ({ peerDevices }: Device): PeerDevice[] =>
   peerDevices.filter(isConnectedUpToDate).filter(({ now }) => actsAsEstablished(now.repl));
 
-/** Our sync target has a valid copy of the range: it is in sync there, or the bits come only from its crash as Primary. */
+/** Our sync target has a valid copy of the range: it is in sync there, or the bits come only from the crash of a Primary. */
 function targetHasCopy(peer: PeerDevice, range: SectorRange | undefined): boolean {
   const { now, device } = peer;
   const { backing } = device;
@@ -46,15 +46,27 @@ export function peersWithCopy(device: Device, range?: SectorRange): PeerDevice[]
   return [...upToDatePeers(device), ...device.peerDevices.filter((peer) => targetHasCopy(peer, range))];
 }
 
-export function readOwnCopy(backing: BackingDevice, sector: number, into: Uint8Array, done: CopyDone): void {
+export function readOwnCopy(
+  backing: BackingDevice,
+  sector: number,
+  into: Uint8Array,
+  done: CopyDone,
+  forScrub = false,
+): void {
   const waiter = backing.holdUntil((error) => done(error === 0 && !backing.aborted ? into : undefined));
-  backing.readData(sector, into, waiter);
+  backing.readData(sector, into, waiter, forScrub);
 }
 
 /** If `into` is shorter than the range, it gets the digest of verify-alg: only a udrbd peer may be asked for that. */
-export function readPeerCopy(peer: PeerDevice, range: SectorRange, into: Uint8Array, done: CopyDone): void {
+export function readPeerCopy(
+  peer: PeerDevice,
+  range: SectorRange,
+  into: Uint8Array,
+  done: CopyDone,
+  forScrub = false,
+): void {
   const waiter = { onIoDone: (error: ErrnoCode) => done(error === 0 ? into : undefined) };
-  const whole = isSyncSource(peer.now.repl) ? 'target-copy' : 'copy';
+  const whole = isSyncSource(peer.now.repl) ? 'target-copy' : forScrub ? 'scrub' : 'copy';
   const wanted = into.length < range.sectors * 512 ? 'digest' : whole;
   const { sector, sectors } = range;
   askPeer(new ReadRequest(() => undefined, peer.device, sector, sectors, into, waiter, wanted), peer);
@@ -76,6 +88,7 @@ export function readPeerCopies(
   range: SectorRange,
   peersOf: (device: Device, range: SectorRange) => readonly PeerDevice[],
   done: (copies: ReadonlyMap<PeerDevice, Uint8Array | undefined>) => void,
+  forScrub = false,
 ): void {
   const copies = new Map<PeerDevice, Uint8Array | undefined>();
   const ask = (role: Role, then: () => void): void => {
@@ -85,10 +98,16 @@ export function readPeerCopies(
     for (const peer of peers) {
       // The order of the copies does not depend on which peer replies first.
       copies.set(peer, undefined);
-      readPeerCopy(peer, range, new Uint8Array(range.sectors * 512), (bytes) => {
-        copies.set(peer, bytes);
-        if (--left === 0) then();
-      });
+      readPeerCopy(
+        peer,
+        range,
+        new Uint8Array(range.sectors * 512),
+        (bytes) => {
+          copies.set(peer, bytes);
+          if (--left === 0) then();
+        },
+        forScrub,
+      );
     }
   };
   ask(Role.Secondary, () => ask(Role.Primary, () => done(copies)));

@@ -8,7 +8,7 @@ import { LIMIT } from '../../../wire/features';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';
 import { isZero } from '../../disk/keep-holes';
-import { getsBitsOnly, isConnected, isSyncTarget } from '../../facts/derived';
+import { getsBitsOnly, isConnected, isSyncTarget, peerSays } from '../../facts/derived';
 import { APP_WRITES, type Interval, IntervalKind } from '../../model/interval-set';
 import { type PeerRead } from '../../model/io-state';
 import { logLine } from '../../model/object-log';
@@ -31,9 +31,10 @@ import { upToDateBacking } from './copies';
 import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
 import { type DeviceChange } from '../../model/state-change';
 import { isTakenForUpToDate } from '../../facts/data-trust';
+import { UUID_FLAG } from '../../../wire/uuids110';
 
-/** `copy` and `target-copy`: P_COPY_REQUEST. */
-export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'resync' | 'verify';
+/** `copy`, `target-copy` and `scrub`: P_COPY_REQUEST. */
+export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'scrub' | 'resync' | 'verify';
 
 const isOfSync = (purpose: ReadPurpose): boolean => purpose === 'resync' || purpose === 'verify';
 
@@ -132,7 +133,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (purpose !== 'target-copy' || !isSyncTarget(now.repl))
       return device.now.disk >= (isOfSync(purpose) ? DiskState.Outdated : DiskState.UpToDate);
     // The sync source has already checked its own bitmap for this range (copies.ts).
-    return device.crashedPrimary || !bitmap.anyInRange(bitmapSlot, this.sector, this.sectors);
+    const hasCrashed = device.crashedPrimary || peerSays(this.peerDevice, UUID_FLAG.CRASHED_PRIMARY);
+    return hasCrashed || !bitmap.anyInRange(bitmapSlot, this.sector, this.sectors);
   }
   retryAfterConflict(): void {
     const { device, connection } = this.peerDevice;
@@ -147,7 +149,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     if (this.isForHole) return this.lookForHole(backing);
     this.data = pooledMemory(this.sectors * 512);
     device.io.countRead(this.sectors);
-    backing.readData(this.sector, this.data, this);
+    backing.readData(this.sector, this.data, this, ['verify', 'scrub'].includes(this.block.purpose));
   }
   private lookForHole(backing: BackingDevice): void {
     const end = (this.sector + this.sectors) * 512;
@@ -259,7 +261,9 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { digest } = this.block;
     const { connection, resource } = this.peerDevice;
     if (digest === undefined) return false;
-    const hash = resource.host.ports.digests.hash(connection.options.csumsAlg);
+    const hash = resource.host.ports.digests.hash(
+      connection.options.csumsAlg || connection.options.verifyAlg,
+    );
     return sameBytes(hash?.digest(this.data), digest);
   }
   private sendDigest(): void {

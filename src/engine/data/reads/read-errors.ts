@@ -14,7 +14,7 @@ import { whenStateChanges } from '../../model/waiters';
 import { hasNode } from '../../node-mask';
 import { sameBytes } from '../block-packets';
 import { handleDiskError } from '../disk/disk-errors';
-import { onePer } from '../one-per';
+import { onePer } from '../../one-per';
 import { setOutOfSync } from '../peers';
 import { knowsBadBlocks } from './ask-peer';
 import {
@@ -63,6 +63,15 @@ export function handleReadError(
   return outcome;
 }
 
+/** The majority of the disks has other data here. From now on our copy is not served, backed up or resynced. */
+export function noteDamaged(device: Device, range: SectorRange): void {
+  const backing = upToDateBacking(device);
+  if (backing === undefined || range.sector + range.sectors > device.size) return;
+  const repairs = watchBadBlocks(backing, device);
+  if (backing.bad.addDamaged(range)) backing.writeSuperblock();
+  else repairs.enqueue(range, PLACE, 0);
+}
+
 /** A range of whole blocks in which a read has failed. */
 interface Suspect extends SectorRange {
   readonly place: string;
@@ -105,6 +114,7 @@ class Repairs {
   add(range: SectorRange, place: string): ReadErrorOutcome {
     const { device, backing } = this;
     if (this.isUsable) {
+      if (backing.bad.touchDamaged(range.sector, range.sectors)) this.enqueue(range, place, 0);
       if (backing.bad.overlaps(range.sector, range.sectors))
         return this.suspects.some((one) => overlap(one, range)) ? 'repairing' : 'bad';
       if (peersWithCopy(device, range).length > 0 || !this.isBesideKernel) {
@@ -212,7 +222,7 @@ class Repairs {
   private writeBack(block: SectorRange, data: Uint8Array, goOn: () => void): void {
     const { device, backing } = this;
     const where = `sector ${block.sector}+${block.sectors}`;
-    const isFaultOfDisk = backing.bad.findLost(block.sector, block.sectors) === undefined;
+    const isFaultOfDisk = !backing.bad.holdsWrongData(block.sector, block.sectors);
     const confirmed = (): void => {
       logLine(device, 'warning', `Read error repaired from a peer: ${where}`);
       if (isFaultOfDisk) this.countError(block);

@@ -17,6 +17,7 @@ import { abandonRequests } from './resync-answers';
 import { finishResyncAsSource } from './resync-end';
 import { scheduleTick } from './resync-target';
 import { noteNewSource } from './source-stability';
+import { noteCopying } from '../../uuid/copy-record';
 
 const BUSY_MILLISECONDS = 100;
 
@@ -114,6 +115,11 @@ export function initialiseResync(peerDevice: PeerDevice): void {
 }
 function wantsChecksums(peerDevice: PeerDevice): boolean {
   const { csumsAlg, csumsAfterCrashOnly } = peerDevice.connection.options;
+  const { device, connection } = peerDevice;
+  const sharesDigest =
+    connection.options.verifyAlg !== '' && connection.link.peerVerifyAlg === connection.options.verifyAlg;
+  if (device.backing?.wasSetBack && connection.hasExtensions && (csumsAlg !== '' || sharesDigest))
+    return isSyncTarget(peerDevice.next.repl);
   if (csumsAlg === '' || !peerDevice.connection.capabilities.comparesChecksums) return false;
   const crashed = peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY);
   return !csumsAfterCrashOnly || crashed || peerDevice.reconciliation === 'resync';
@@ -123,6 +129,7 @@ function wantsChecksums(peerDevice: PeerDevice): boolean {
 export function beginResync(peerDevice: PeerDevice): void {
   const { io, now } = peerDevice;
   if (io.resync === undefined) return;
+  if (io.resync.side === 'target') noteCopying(peerDevice);
   const amount = `${io.resync.total * 4} KB [${io.resync.total} bits set]`;
   logLine(peerDevice, 'info', `Began resync as ${replicationStateName(now.repl)} (will sync ${amount}).`);
   if (io.resync.side === 'source' || !isSyncTarget(now.repl)) return;

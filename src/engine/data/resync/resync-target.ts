@@ -202,7 +202,9 @@ function transmit(run: TargetRun, request: ResyncRequest, digest: Uint8Array | u
 function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   const { device, connection } = run.peerDevice;
   const { backing } = device;
-  const hash = device.resource.host.ports.digests.hash(connection.options.csumsAlg);
+  const hash = device.resource.host.ports.digests.hash(
+    connection.options.csumsAlg || connection.options.verifyAlg,
+  );
   if (backing === undefined || hash === undefined) return transmit(run, request, undefined);
   const data = new Uint8Array(request.sectors * 512);
   const { life } = connection.io;

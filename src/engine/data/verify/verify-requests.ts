@@ -3,7 +3,7 @@ import { type Interval, IntervalKind } from '../../model/interval-set';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { RequestTable } from '../../model/request-lists';
 import { type BlockFields } from '../block-packets';
-import { onePer } from '../one-per';
+import { onePer } from '../../one-per';
 
 export class VerifyBlock implements Interval {
   readonly intervalKind = IntervalKind.Verify;

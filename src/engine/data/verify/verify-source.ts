@@ -166,7 +166,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
       } else this.requests.remove(block);
       giveBack(data);
     });
-    backing.readData(block.sector, data, waiter);
+    backing.readData(block.sector, data, waiter, true);
   }
   /** P_RS_CANCEL: the peer could not read the block. */
   refused(block: VerifyBlock): void {

@@ -1,0 +1,234 @@
+/** A disk that is restored from a snapshot must not pass for current. */
+import { DiskState } from '../../../src/control/contract/states';
+import { encodeSuperblock09 } from '../../../src/metadata/superblock-09';
+import {
+  applyActivityLog,
+  createMetadata,
+  layoutFor,
+  readSuperblock,
+} from '../../../src/simulation/metadata-tool';
+import { placeOf } from './grown-disks';
+import { QuorumCluster } from './quorum-cluster';
+import { type TestHost } from './two-hosts';
+
+const resource = 'r0';
+
+function snapshotOfDisk(host: TestHost): () => void {
+  const { medium } = placeOf(host);
+  const bytes = medium.readNow(0, medium.size);
+  return () => medium.writeNow(0, bytes);
+}
+/** As of a virtual machine: its votes go back too. */
+function snapshotOf(host: TestHost): () => void {
+  const parts = [snapshotOfDisk(host), host.machine.votes.snapshot()];
+  return () => parts.forEach((restore) => restore());
+}
+
+/** The first host is Primary. Block 0 is 1 in the snapshots, and 2 afterwards. */
+function writtenAfter(
+  take: (cluster: QuorumCluster) => (() => void)[],
+  layout = { disks: 3, clients: 0 },
+  more = {},
+) {
+  const cluster = new QuorumCluster({
+    ...layout,
+    usesStamps: true,
+    net: { 'verify-alg': 'crc32c' },
+    ...more,
+  });
+  const [a] = cluster.named;
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  cluster.settle();
+  const snapshots = take(cluster);
+  cluster.write(a, 0, 2);
+  cluster.settle();
+  return { cluster, restore: () => snapshots.forEach((restore) => restore()) };
+}
+const TIEBREAKER = { disks: 2, clients: 1 };
+
+test('a Secondary that is set back gets all later writes, and only the blocks that differ', () => {
+  const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[1])]);
+  const [a, b] = cluster.named;
+  cluster.powerOff(b);
+  cluster.write(a, 1, 3);
+  restore();
+  cluster.start(b);
+  cluster.expectHealthy(2, 3);
+  expect(b.kernelLog()).toMatch(/had equal checksums/);
+});
+
+test.each([
+  ['three disks', { disks: 3, clients: 0 }, {}],
+  ['two disks and a tiebreaker', TIEBREAKER, {}],
+  ['two disks without quorum', { disks: 2, clients: 0 }, { resource: { quorum: 'off' } }],
+])('with %s, a Primary that is set back after a power cut overwrites nothing', (_name, layout, more) => {
+  const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[0])], layout, more);
+  for (const host of cluster.hosts) cluster.powerOff(host);
+  restore();
+  for (const host of cluster.hosts) cluster.start(host);
+  cluster.expectHealthy(2);
+});
+
+test('a disk that is set back while it is detached is resynced at the attach', () => {
+  const { cluster, restore } = writtenAfter(({ named }) => [snapshotOfDisk(named[1])]);
+  const [, b] = cluster.named;
+  b.must({ command: 'detach', minor: 0, force: false, diskless: false });
+  restore();
+  applyActivityLog(placeOf(b));
+  b.attach();
+  cluster.expectHealthy(2);
+});
+
+test('a write just before a crash counts, if the disk was quiet before', () => {
+  const cluster = new QuorumCluster({ disks: 3, usesStamps: true });
+  const [a, b] = cluster.named;
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  cluster.settle();
+  const restore = snapshotOf(b);
+  cluster.write(a, 0, 2);
+  cluster.world.run(50);
+  cluster.powerOff(b);
+  restore();
+  cluster.start(b);
+  cluster.expectHealthy(2);
+});
+
+test('the tiebreaker refuses a disk that is set back, which stays unchanged until the other disk returns', () => {
+  const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[1])], TIEBREAKER);
+  const [a, b, c] = cluster.named;
+  for (const host of cluster.hosts) cluster.powerOff(host);
+  restore();
+  for (const host of [b, c]) cluster.start(host);
+  cluster.settle();
+  expect([cluster.sees(b, c), cluster.hasQuorum(b), b.disk]).toEqual([false, false, DiskState.UpToDate]);
+  cluster.start(a);
+  cluster.expectHealthy(2);
+});
+
+test.each([
+  ['three disks', { disks: 3, clients: 0 }],
+  ['two disks and a tiebreaker', TIEBREAKER],
+])('%s are rolled back together, as by LINSTOR, and need no resync', (_name, layout) => {
+  const { cluster, restore } = writtenAfter(({ hosts, named: [a], world }) => {
+    // A stamp for this write is still due when the snapshots are taken, one after the other.
+    expect(a.write(a.open(true), 4096, new Uint8Array(4096).fill(5))).toBe(0);
+    for (const host of hosts) host.must({ command: 'suspend-io', minor: 0 });
+    const snapshots = hosts.slice(0, layout.disks).map((host) => (world.run(3000), snapshotOfDisk(host)));
+    for (const host of hosts) host.must({ command: 'resume-io', minor: 0 });
+    return snapshots;
+  }, layout);
+  for (const host of cluster.hosts) cluster.powerOff(host);
+  restore();
+  for (const host of cluster.hosts) cluster.start(host);
+  cluster.expectHealthy(1, 5);
+  expect(cluster.logs()).not.toMatch(/All its blocks will be resynced/);
+});
+
+describe('a disk that was set back and then written to', () => {
+  function diverged(): QuorumCluster {
+    const layout = { disks: 2, clients: 0 };
+    const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[1])], layout, {
+      resource: { quorum: 'off' },
+    });
+    const [a, b] = cluster.named;
+    cluster.demote(a);
+    for (const host of [a, b]) cluster.powerOff(host);
+    restore();
+    cluster.start(b);
+    cluster.promote(b);
+    cluster.write(b, 1, 3);
+    cluster.demote(b);
+    cluster.start(a);
+    cluster.settle();
+    expect(cluster.sees(a, b)).toBe(false);
+    return cluster;
+  }
+
+  test.each([
+    ['its own', 1, [2, 0]],
+    ["the other disk's", 0, [1, 3]],
+  ])('stays apart until invalidate gives up %s writes', (_name, index, values) => {
+    const cluster = diverged();
+    const [loser, winner] = [cluster.named[index], cluster.named[1 - index]];
+    loser?.must({ command: 'disconnect', resource, peerNodeId: 1 - index, force: false });
+    loser?.must({ command: 'invalidate', minor: 0 });
+    if (winner) loser?.connect(winner);
+    cluster.expectHealthy(...values);
+  });
+
+  test.each([
+    ['its own', 1, [2, 0]],
+    ["the other disk's", 0, [1, 3]],
+  ])('or until --discard-my-data gives up %s', (_name, index, values) => {
+    const cluster = diverged();
+    const peer = { resource, peerNodeId: 1 - index };
+    cluster.named[index]?.must({ command: 'disconnect', ...peer, force: false });
+    cluster.named[index]?.must({ command: 'connect', ...peer, discardMyData: true, tentative: false });
+    cluster.expectHealthy(...values);
+  });
+});
+
+test('a disk whose stamps a kernel module has erased is not taken for set back', () => {
+  const { cluster } = writtenAfter(() => []);
+  const [, b] = cluster.named;
+  b.must({ command: 'down', resource });
+  cluster.kill(b);
+  const { medium, index } = placeOf(b);
+  const found = readSuperblock({ medium, index });
+  if ('defect' in found) throw new Error(found.defect);
+  expect(found.stamps?.[0]?.given).toBeGreaterThan(1);
+  medium.writeNow(
+    layoutFor(medium.size, index, found).superblockByte,
+    encodeSuperblock09({ ...found, stamps: [] }),
+  );
+  cluster.start(b);
+  cluster.expectHealthy(2);
+  expect(cluster.logs()).not.toMatch(/restored from/);
+});
+
+test('an idle disk gets no writes for stamps', () => {
+  const { cluster } = writtenAfter(() => [], TIEBREAKER);
+  const versions = () => cluster.hosts.map((host) => placeOf(host).medium.version);
+  cluster.settle();
+  const before = versions();
+  cluster.world.run(60_000);
+  expect(versions()).toEqual(before);
+});
+
+describe.each([
+  ['a blank disk', false],
+  ['a new machine', true],
+])('%s replaces one of two disks beside a tiebreaker', (_name, losesVotes) => {
+  function replaced(missesWrite: boolean): QuorumCluster {
+    const cluster = new QuorumCluster({ ...TIEBREAKER, usesStamps: true });
+    const [a, b, c] = cluster.named;
+    cluster.promote(a);
+    cluster.write(a, 0, 1);
+    cluster.settle();
+    if (missesWrite) cluster.powerOff(b);
+    cluster.write(a, 0, 2);
+    cluster.settle();
+    for (const host of missesWrite ? [a, c] : [a, b, c]) cluster.powerOff(host);
+    createMetadata(placeOf(a), 3);
+    if (losesVotes) a.machine.votes.clear();
+    for (const host of [b, a]) cluster.start(host);
+    cluster.settle();
+    cluster.start(c);
+    cluster.settle();
+    return cluster;
+  }
+
+  test('the other disk, which has missed a write, is used only by force', () => {
+    const cluster = replaced(true);
+    const [a, b] = cluster.named;
+    expect([cluster.hasQuorum(b), a.disk]).toEqual([false, DiskState.Inconsistent]);
+    cluster.promote(b, true);
+    cluster.expectHealthy(1);
+  });
+
+  test('the other disk, which is current, is used at once', () => {
+    replaced(false).expectHealthy(2);
+  });
+});
