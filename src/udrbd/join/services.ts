@@ -82,7 +82,7 @@ export function missingUnitNotes({ name, manager, scrub, backup }: Cluster): voi
   if (scrub === true && !canUse('drbd-scrub@.timer'))
     say(
       1,
-      `# no systemd timer scrubs this resource: run 'udrbd scrub --every 30 ${name}' each night; or see 'udrbd install-units'`,
+      `# no systemd timer scrubs this resource: run 'udrbd scrub --every 30 --repair ${name}' each night; or see 'udrbd install-units'`,
     );
 }
 
