@@ -11,7 +11,7 @@ test.each<[string, Record<string, string>, RegExp]>([
   ["LINBIT's agent", { [`${AGENTS}/drbd`]: '#!/bin/bash' }, /^$/],
   ['the wrapper and the agent', { ...wrapper, [`${AGENTS}/.drbd.distrib`]: '#!/bin/bash' }, /^$/],
   ['only the wrapper', wrapper, /^drbd-utils$/],
-  ['only the wrapper, on RHEL', { ...wrapper, 'etc/redhat-release': '' }, /^the agent .*README/],
+  ['only the wrapper, on RHEL', { ...wrapper, 'etc/redhat-release': '' }, /^the agent .*install\.md/],
 ])('what Pacemaker lacks with %s', (_, files, expected) => {
   const root = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-agent-'));
   for (const folder of [AGENTS, 'etc']) fs.mkdirSync(`${root}/${folder}`, { recursive: true });
