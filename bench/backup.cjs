@@ -273,10 +273,8 @@ function rollbackSpeed() {
   };
   lab('exec', 'beta', 'drbdadm', 'detach', 'r0');
   fio('--rw=write', '--bs=1m', '--iodepth=8', '--end_fsync=1');
-  onAlpha(...backupWords, chain, '--incremental');
-  const whole = restore('--whole');
   const hundredth = `--io_size=${Math.ceil(Number(values.gibibytes) * 10.24)}m`;
-  for (const size of ['1m', '64k', '8k']) {
+  const times = ['1m', '64k', '8k'].map((size) => {
     onAlpha(...backupWords, chain, '--incremental');
     fio(
       '--rw=randwrite',
@@ -287,7 +285,11 @@ function rollbackSpeed() {
       hundredth,
       '--end_fsync=1',
     );
-    const seconds = restore();
+    return [size, restore()];
+  });
+  // Last, because it changes every block.
+  const whole = restore('--whole');
+  for (const [size, seconds] of times) {
     const share = `${(seconds / whole).toFixed(3)}; at most 0.05: ${verdict(seconds / whole <= 0.05)}`;
     row(
       `going back, 1 % changed in pieces of ${size}`,
