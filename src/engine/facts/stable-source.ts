@@ -3,7 +3,7 @@ import { DiskState, ReplicationState, Role } from '../../control/contract/states
 import { UUID_FLAG } from '../../wire/uuids110';
 import { reportsUuid } from '../model/lineage';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
-import { hasNode } from '../node-mask';
+import { hasNode, nodesIn } from '../node-mask';
 import { actsAsEstablished, isSyncTarget, peerSays } from './derived';
 
 const isEstablishedOrSyncs = (repl: ReplicationState): boolean =>
@@ -16,7 +16,19 @@ export function hasStableSource(node: DeviceChange, peer: PeerDeviceChange, side
   const unstable = peer.peerDevice.uuids;
   const authoritative =
     unstable !== undefined && !peerSays(peer.peerDevice, UUID_FLAG.STABLE) ? unstable.nodeMask : 0n;
-  if (hasNode(authoritative, node.device.resource.nodeId)) return true;
+  const { nodeId } = node.device.resource;
+  // Reaching one of two Primaries says nothing of the other one's writes.
+  const isReached = (primary: number): boolean =>
+    primary === nodeId ||
+    node.peers.some((one) => one.peerDevice.peerNodeId === primary && one[side].repl > ReplicationState.Off);
+  const primaries = nodesIn(authoritative);
+  if (
+    primaries.length > 1 &&
+    peer.peerDevice.connection.options.allowTwoPrimaries &&
+    !primaries.every(isReached)
+  )
+    return false;
+  if (hasNode(authoritative, nodeId)) return true;
   return node.peers.some((other) => {
     if (other === peer || !isEstablishedOrSyncs(other[side].repl)) return false;
     const { peerDevice } = other;

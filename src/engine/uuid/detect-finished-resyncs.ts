@@ -15,6 +15,7 @@ import {
   slotBits,
   slotOf,
   superblockOf,
+  unusedBitmapIndex,
 } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -169,6 +170,12 @@ function followNode(device: Device, from: number, to: number): void {
   setBitmapUuid(device, to, source.bitmapUuid, source.bitmapDagtag);
   pushHistory(device, previous);
   noteCaughtUp(device, to);
+  if (source.bitmapIndex < 0 && target.bitmapIndex >= 0) {
+    // The node has a new disk of day 0, and our bits for it begin later.
+    const unused = unusedBitmapIndex(superblock);
+    if (unused >= 0) mergeSlot(device, unused, target.bitmapIndex);
+    else setSlot(device, target.bitmapIndex);
+  }
   if (source.bitmapIndex < 0 || target.bitmapIndex < 0)
     return logLine(device, 'info', `Node ${to} synced up to node ${from}.`);
   const nodes = `Node ${to} (${nameOf(device, to)}) synced up to node ${from} (${nameOf(device, from)}).`;

@@ -49,7 +49,10 @@ export function exposeEquivalent(device: Device, uuid: bigint): void {
 
 /** A peer that takes another UUID for ours would never become UpToDate again. One that is UpToDate is told with our next new UUID. */
 function tellUnlessUpToDate(peer: PeerDevice): void {
-  if (peer.reportedDisk !== DiskState.UpToDate)
+  // A diskless Primary would take it for a new UUID and tell us in turn, without end if two such packets cross.
+  const wouldFollow =
+    peer.connection.now.peerRole === Role.Primary && peer.reportedDisk === DiskState.Diskless;
+  if (peer.reportedDisk !== DiskState.UpToDate && !wouldFollow)
     sendCurrentUuid(peer, peer.device.exposedUuid, nodeBit(peer.peerNodeId));
 }
 

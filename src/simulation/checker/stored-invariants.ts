@@ -204,7 +204,11 @@ function blindVoters(
     // A node's disk may fail, and then its stored vote decides alone.
     return !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
   });
-  const blindDisks = withDisks(blind);
+  // A tiebreaker that is getting a disk stays a tiebreaker until the membership has changed.
+  const { sets } = behind.node.machine.votes.recall(resourceName, volume).membership;
+  const blindDisks = withDisks(blind).filter(
+    ({ nodeId }) => !sets.every((set) => seatOf(set, nodeId) === 'diskless'),
+  );
   if (!behind.node.diskIsUpToDate || behind.node.device?.now.haveQuorum !== true) return blindDisks;
   // A tiebreaker keeps quorum, and never grants it. A node that is away cannot add to that: its connect waits until dead links are dropped.
   const connected = blind.filter((node) => node === behind.node || node.isEstablished(behind.node));

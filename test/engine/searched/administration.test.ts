@@ -85,6 +85,12 @@ test('a diskless Primary that gets a thin disk while it writes gets those writes
   expect(findingOn('three-disks-client-linstor', ...steps)).toBeUndefined();
 });
 
+test('two diskless Primaries whose new UUIDs cross fall quiet', () => {
+  const steps =
+    'promise data; allow-two-primaries yes; hosts 5; diskless e; second-primary e; unplug d c, 17 ms; invalidate-remote c a';
+  expect(findingOn('three-disks-client-io-error', steps)).toBeUndefined();
+});
+
 describe('of three disks one is lost, and another cannot store its vote', () => {
   test('it leaves the cluster, so no write completes on its word', () => {
     const steps = [
