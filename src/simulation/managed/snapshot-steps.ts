@@ -16,8 +16,7 @@ interface Snapshot {
 /** One in a history: a majority that is set back together cannot know that. */
 const snapshots = new WeakMap<ManagedCluster, Snapshot>();
 
-export const canTakeSnapshot = (node: ManagedNode): boolean =>
-  !node.layout.diskless && !snapshots.has(node.cluster);
+const canTakeSnapshot = (node: ManagedNode): boolean => !node.layout.diskless && !snapshots.has(node.cluster);
 
 function snapshot(node: ManagedNode): boolean {
   if (!canTakeSnapshot(node)) return false;

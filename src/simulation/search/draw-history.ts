@@ -123,8 +123,9 @@ class Drawing {
 
   play(): void {
     const { random } = this;
-    if (this.world?.opening === undefined) this.worldStep(1);
-    else this.step(drawWorldStep(this.cluster, random, this.world.opening));
+    const task = this.world?.task?.(this.cluster, random) ?? [];
+    if (task.length === 0) this.worldStep(1);
+    else this.carryOut(task);
     const fitting = this.style === 'short-faults' ? [] : patternsWithin(this.left);
     const pattern =
       fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.45) && random.pick(fitting);
@@ -135,14 +136,26 @@ class Drawing {
     }
   }
 
+  /** In half of the histories every step of it ends before the next one. */
+  private carryOut(task: readonly string[]): void {
+    const { random, left } = this;
+    const pause = random.chance(0.5) ? '' : undefined;
+    const faultAfter = random.below(task.length);
+    for (const [index, action] of task.entries()) {
+      if (action.endsWith(',')) this.line(action);
+      else this.step(action, pause);
+      if (index !== faultAfter || left.faults === 0 || random.chance(0.3)) continue;
+      const kind = random.pick([...(this.world?.faults ?? []), ...this.faults.slice(0, 1)]);
+      left.faults -= Number(this.step(drawFault(drawVictim(this.cluster, random), random, kind), pause));
+    }
+  }
+
   /** Often a few steps of the world in a row, and then some nodes get the newest drbd.conf, so that faults meet a change half done. */
   private worldStep(probability: number): void {
     const { cluster, random, world } = this;
     if (world === undefined) return;
     for (let chance = probability; this.worldStepsLeft > 0 && random.chance(chance); chance *= 0.6) {
       const action = drawWorldStep(cluster, random, random.pick(world.verbs));
-      // A guest that writes at once would hide an old UUID behind a new one.
-      if (action?.startsWith('hand-over') === true && random.chance(0.6)) this.line('idle,');
       if (this.step(action)) this.worldStepsLeft--;
     }
     while (this.appliesLeft > 0 && random.chance(0.7)) {

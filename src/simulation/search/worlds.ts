@@ -5,13 +5,13 @@ import { type ManagedNode } from '../managed/managed-node';
 import { canReinstall, canSwapDisk } from '../managed/member-steps';
 import { canBeSecondPrimary, canSwitchTo, canTakeOver } from '../managed/migration-steps';
 import { type RandomStream } from '../world/random-stream';
-import { canSetBack, canTakeSnapshot } from '../managed/snapshot-steps';
+import { canSetBack } from '../managed/snapshot-steps';
 
 export interface World {
   /** Steps that come in between, and do not count as operations. */
   readonly verbs: readonly string[];
-  /** The first of them, if it is always the same. */
-  readonly opening?: string;
+  /** What the administrator sets out to do first, step by step. Faults come in between. */
+  task?(cluster: ManagedCluster, random: RandomStream): string[];
   /** Faults that it draws more often. */
   readonly faults?: readonly string[];
   /** `layout`: its name. */
@@ -42,22 +42,64 @@ function withSpares(layout: string, random: RandomStream): string[] {
   ];
 }
 
+/** Guests and pods mostly run where there is no disk. */
+function drawTarget(nodes: readonly ManagedNode[], random: RandomStream): string {
+  const diskless = nodes.filter(({ layout }) => layout.diskless);
+  return random.pick(diskless.length > 0 && random.chance(0.7) ? diskless : nodes).letter;
+}
+
+/** A guest that writes at once would hide an old UUID behind a new one, so it is often idle. */
+function migration({ nodes }: ManagedCluster, random: RandomStream): string[] {
+  const source = nodes.find(({ isPrimary }) => isPrimary);
+  if (source === undefined) return [];
+  const target = drawTarget(source.peers, random);
+  const pause = random.chance(0.7) ? ['idle'] : [];
+  return [`second-primary ${target}`, ...pause, `hand-over ${target}`, `end-migration ${source.letter}`];
+}
+
+/** Online, or with the service stopped and one node disconnected until its disk is attached again. */
+function growth({ nodes, nodesWithDisks }: ManagedCluster, random: RandomStream): string[] {
+  const node = random.pick(nodesWithDisks);
+  const other = nodesWithDisks.find((one) => one !== node);
+  const around = (before: string, steps: string[], after: string): string[] =>
+    random.chance(0.5) ? [before, ...steps, after] : steps;
+  const attaching = ['grow-all', `detach ${node.letter}`, `attach ${node.letter}`];
+  const link = `${other?.letter} ${node.letter}`;
+  const apart = around(
+    `disconnect ${link}`,
+    around('stop-service', attaching, 'start-service'),
+    `connect ${link}`,
+  );
+  return [...apart, `switch-over ${drawTarget(nodes, random)}`];
+}
+
+/** The Primary's links fail one after the other, and the last peer notices that before the Primary does. */
+function lastLink({ nodes }: ManagedCluster, random: RandomStream): string[] {
+  const primary = nodes.find(({ isPrimary }) => isPrimary);
+  if (primary === undefined || random.chance(0.6)) return [];
+  const last = random.pick(primary.peers);
+  const unplug = ({ letter }: ManagedNode): string => `unplug ${primary.letter} ${letter}`;
+  const notice = random.pick([`crash ${last.letter}`, `force-disconnect ${last.letter} ${primary.letter}`]);
+  return [...primary.peers.filter((peer) => peer !== last).map(unplug), `${unplug(last)},`, notice];
+}
+
 export const WORLDS: Readonly<Record<string, World>> = {
   members: { verbs: [...EDITS, 'join-disk', 'toggle'], faults: ['unplug', 'isolate'], settings: withSpares },
   migration: {
     verbs: ['second-primary', 'hand-over'],
-    opening: 'second-primary',
+    task: migration,
     faults: ['unplug', 'cut'],
     settings: (_, random) => ['allow-two-primaries yes', 'no-take-over', ...drawPings(random, 0.05)],
   },
   timeouts: {
     verbs: ['switch-over'],
+    task: lastLink,
     faults: ['unplug', 'crash', 'half-reset'],
     settings: (_, random) => drawPings(random, 1),
   },
   growth: {
     verbs: ['grow-all', 'detach', 'detach', 'disconnect', 'switch-over'],
-    opening: 'grow-all',
+    task: growth,
     settings: () => [],
   },
   repairs: {
@@ -67,7 +109,7 @@ export const WORLDS: Readonly<Record<string, World>> = {
   },
   snapshots: {
     verbs: ['set-back', 'set-back', 'switch-over'],
-    opening: 'snapshot',
+    task: (cluster, random) => [`snapshot ${random.pick(cluster.nodesWithDisks).letter}`],
     faults: ['power-off'],
     settings: () => [],
   },
@@ -88,7 +130,6 @@ const IS_POSSIBLE: Readonly<Record<string, (node: ManagedNode) => boolean>> = {
   'hand-over': canTakeOver,
   'swap-disk': canSwapDisk,
   reinstall: canReinstall,
-  snapshot: canTakeSnapshot,
   'set-back': canSetBack,
   detach: (node) => node.isIdle && node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer)),
 };
