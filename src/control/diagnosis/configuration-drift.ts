@@ -98,8 +98,19 @@ function leftOverVotes(subject: Case): readonly Finding[] {
       id: 'removed-node-votes',
       weight: Weight.Degraded,
       title: `removed ${names} still votes`,
-      meaning: `The meta-data still list ${names}, which is no longer configured. It counts as a missing host, so quorum is lost sooner than the configuration suggests.`,
-      steps: [{ ...forgetStep(subject.resource.name, nodes), where: 'every host with a disk' }],
+      meaning: `The meta-data still list ${names}, which is not in the configuration of ${subject.host}. It counts as a missing host, so quorum is lost sooner than the configuration suggests.`,
+      steps: [
+        {
+          first: `if ${names} is new, or is to stay: copy the configuration from a host that has it`,
+          command: drbdadm('adjust', subject.resource.name),
+          effect: 'connects to it',
+        },
+        {
+          ...forgetStep(subject.resource.name, nodes),
+          where: 'every host with a disk',
+          first: `only if ${names} was removed for good`,
+        },
+      ],
     },
   ];
 }

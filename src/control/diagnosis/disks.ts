@@ -19,7 +19,7 @@ import { divergedPeers } from './diverged-data';
 import { goodPeers } from './hanging-io';
 import { isLater, lastLine, lastRequest } from './history';
 import { connectStep } from './not-connected';
-import { deviceRefusalWords, diskRemedy } from './refusal-words';
+import { attachRemedy, deviceRefusalWords, diskRemedy } from './refusal-words';
 import { deviceRefusal } from './refusals';
 import { ErrorCode } from '../contract/codes';
 import { saveNodes } from './save-first';
@@ -180,6 +180,7 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
       steps: [{ ...attach, first: 'correct the disk in the configuration' }, askCluster(subject)],
     };
   if (refusal?.kind === 'attach-refused') {
+    const remedy = attachRemedy(refusal, subject.host);
     const needsDemotion = refusal.code === ErrorCode.DataNotCurrent && resource.info.role === Role.Primary;
     return {
       ...common,
@@ -188,7 +189,13 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
       meaning: deviceRefusalWords(refusal),
       steps: needsDemotion
         ? [...connectSteps(subject), askCluster(subject)]
-        : [{ ...attach, effect: `once the cause is fixed: ${attach.effect}` }],
+        : [
+            {
+              ...attach,
+              ...(remedy && { first: remedy }),
+              effect: `once the cause is fixed: ${attach.effect}`,
+            },
+          ],
     };
   }
   return { ...common, ...detached(subject, volume, attach) };

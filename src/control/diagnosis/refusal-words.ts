@@ -1,5 +1,5 @@
 /** Words for every reason that the engine records. The switches are exhaustive: a new reason does not compile without them. */
-import { errorCodeText, stateCodeText } from '../contract/codes';
+import { errorCodeText, StateCode, stateCodeText } from '../contract/codes';
 import { type ConnectionRefusal, type DeviceRefusal } from '../contract/refusals';
 import { durationText, exactSizeText } from './quantities';
 
@@ -212,3 +212,9 @@ export function diskRemedy(refusal: DeviceRefusal | undefined, host: string): st
       return undefined;
   }
 }
+
+/** The peers still take this host for a diskless one. */
+export const attachRemedy = (refusal: DeviceRefusal | undefined, host: string): string | undefined =>
+  refusal?.kind === 'attach-refused' && refusal.code === StateCode.RefusedByPeer
+    ? `give the other hosts the configuration in which ${host} has a disk, and run 'drbdadm adjust' there`
+    : undefined;

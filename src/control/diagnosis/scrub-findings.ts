@@ -73,9 +73,10 @@ function damagedBlocks(subject: Case): readonly Finding[] {
       damaged.some(isCopied) &&
         'Where one copy has replaced the others, reads return it, and no repair can bring another back: check what is stored there, and restore it from a backup. A write ends the finding.',
       damaged.some(isLost) && 'Reads of the blocks that no disk has fail until they are written.',
-      !isAllLost &&
-        !isAllCopied &&
-        'All disks count as UpToDate: a damaged block can be read, and any resync can copy it, also that after a crash.',
+      damaged.some(isOpen) &&
+        'There a damaged block can be read, and any resync can copy it, also that after a crash.',
+      wrong.length > 0 &&
+        'A block that the majority has found wrong is read from a peer, unless its host runs the kernel module.',
     ].filter((sentence) => sentence !== false);
     const [title, what] = isAllLost
       ? ['lost blocks', 'that no disk can read']

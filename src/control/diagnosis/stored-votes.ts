@@ -69,7 +69,7 @@ function pendingVoters({ facts, host, resource }: Case): readonly Finding[] {
         `The stored list of voters differs from the configuration of ${host}, for ${names}. ` +
         'A host gets a vote when all connected disks have it in their configuration and are connected to it. ' +
         'It loses the vote when all of them have removed it.',
-      data: 'Nothing is at risk: all hosts count quorum by the stored list until then.',
+      data: 'No data are at risk: all hosts count quorum by the stored list until then. A removed host counts as missing, so quorum is lost sooner.',
       steps: [
         {
           where: 'every host',

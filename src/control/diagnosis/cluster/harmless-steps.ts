@@ -8,7 +8,7 @@ import { listed, volumeName, Weight } from '../finding';
 import { caseOf, type HostState, isStandby } from '../host-state';
 import { missedShrink } from '../missed-shrink';
 import { pacemakerFindings, releaseStep } from '../pacemaker-findings';
-import { connectionRefusalWords, deviceRefusalWords, diskRemedy } from '../refusal-words';
+import { attachRemedy, connectionRefusalWords, deviceRefusalWords, diskRemedy } from '../refusal-words';
 import { keepsPrimaryOut, readerFindings, stopReadersStep } from '../readers';
 import { deviceRefusal } from '../refusals';
 import {
@@ -144,6 +144,7 @@ export function attach(host: HostState): readonly PlanStep[] {
       !PASSING.includes(refusal.code);
     const first =
       diskRemedy(refusal, host.host) ??
+      attachRemedy(refusal, host.host) ??
       (storedOf(host, volume) === 'unreadable'
         ? `repair the disk of ${host.host}, which cannot be read. If you replace it, keep the old one and ask again`
         : isLasting && `remove the cause. ${deviceRefusalWords(refusal)}`);
@@ -267,7 +268,15 @@ function resume(view: ClusterView, host: HostState): readonly PlanStep[] {
     });
   }
   const nodes = leftOverVoters(subject);
-  return nodes.length === 0 ? steps : [...steps, { ...forgetStep(view.name, nodes), where }];
+  if (nodes.length === 0) return steps;
+  const knowing = view
+    .others(host)
+    .find(({ configured }) =>
+      configured?.hosts.some(({ nodeId }) => nodeId !== undefined && nodes.includes(nodeId)),
+    );
+  if (knowing === undefined) return [...steps, { ...forgetStep(view.name, nodes), where }];
+  const first = `give all hosts the same configuration: that of ${knowing.host} has a host that is missing on ${where}`;
+  return [...steps, { where, first, command: drbdadm('adjust', view.name), effect: 'applies it' }];
 }
 
 const retry = (host: HostState): readonly PlanStep[] =>
