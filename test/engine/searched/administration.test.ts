@@ -91,6 +91,48 @@ test('two diskless Primaries whose new UUIDs cross fall quiet', () => {
   expect(findingOn('three-disks-client-io-error', steps)).toBeUndefined();
 });
 
+test("a second Primary's new disk is not UpToDate while it does not reach the Primary that writes", () => {
+  const steps = [
+    'promise data; stamps; allow-two-primaries yes; no-take-over',
+    'load seed=560 writers=1 burst=6 later=2 think=1 eager=0 flushes=0.4 fua=0.1 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=40 scatter=0 scattered=1024 cold=0',
+    'slow-disk a 1.6,; slow-disk b 0.43,; slow-disk c 0.53,; lag c a 190 data,; lag c b 210 data,; wait, 1.5 ms',
+    'second-primary b; idle; hand-over b; maybe write,; end-migration a; maybe write,; busy; second-primary c',
+    'unplug c b, 52 ms; pull b; replace c; maybe write,',
+  ];
+  expect(findingOn('three-disks-io-error', ...steps)).toBeUndefined();
+});
+
+test('a new thin disk gets all that was written since day 0, also from a node that was itself added as one', () => {
+  const steps = [
+    'promise data; stamps; hosts 5; spares d e; changes healthy; thin; luck 56615',
+    'load seed=371 writers=8 burst=0 later=0 think=100 eager=1 flushes=1 fua=0.6 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=0 scatter=0 scattered=1 cold=0.5',
+    'slow-disk a 0.5,; lag b c 3 control,; lag c a 7.7 control,; lag c b 1.2 data,; slow-disk d 1.1,; wait, 0.82 ms',
+    'join-diskless e,; maybe write,; maybe apply b, until packet 1; wait, 0.0096 ms; maybe idle, until partial-write 1',
+    'maybe apply a,; maybe apply c, until completion 1; wait, 0.047 ms; maybe apply e, until completion 4; busy,; toggle e,',
+    'maybe apply e, until partial-write 1; wait, 20 ms; maybe apply a, until packet 12; maybe apply b, until partial-write 1',
+    'maybe apply c, until partial-write 1; isolate c; maybe apply e, until partial-write 2; maybe replace b',
+    'maybe replace e, until change 8; kill a; maybe up a, until packet 12; wait, 1.2 ms; heal b c,; lag c b 0.77 data,',
+    'maybe wait, until packet 9; maybe write,; maybe idle, until partial-write 2; wait, 0.021 ms; heal a c,; lag a c 7.6 data,',
+    'lag c a 4.8 control,; maybe write,; maybe wait, until packet 2; busy,; heal c e,; lag c e 2.4 control,',
+    'maybe wait, until packet 1; wait, 0.11 ms; isolate b; maybe replace a; maybe replace a,; power-off e',
+    'maybe idle, until packet 10; wait, 0.012 ms; busy,; maybe write,; maybe up e, until packet 1; wait, 0.0088 ms; heal a b,',
+    'slow-disk a 0.78,; maybe wait, until completion 1; wait, 2.6 ms; idle,; busy,; heal b c,; slow-disk b 0.13,',
+    'maybe wait, until completion 4; wait, 2.2 ms; maybe stop-service, until partial-write 2',
+    'maybe start-service, until completion 4; idle,; maybe busy, until partial-write 1; heal b e,; lag b e 1.1,; lag e b 0.96,',
+    'maybe wait, until completion 3; maybe fail a, until completion 2; wait, 16 ms; maybe idle, until partial-write 1; mend a,',
+    'maybe wait, until completion 3; wait, 9.8 ms; maybe idle, until partial-write 1; wait, 12 ms',
+    'maybe busy, until partial-write 1; maybe isolate a b, until partial-write 1; wait, 4.9 ms; heal b e,; slow-disk b 0.19,',
+    'lag e b 6.2 data,; jitter e b 1.5,; wait,; idle,; busy,; heal b c,; slow-disk b 1.9,; maybe wait, until partial-write 2',
+    'idle,; busy,; heal a e,; lag a e 4.2 control,; slow-disk e 0.52,; maybe wait, until packet 3; wait, 0.4 ms; heal a c,',
+    'maybe wait, until packet 1; wait, 0.022 ms; maybe stop-service, until packet 4; maybe start-service, until partial-write 1',
+    'wait, 0.023 ms; idle,; maybe toggle c, until packet 36; wait, 0.14 ms; maybe apply c, until packet 3; maybe write,',
+    'maybe busy, until completion 3; wait, 20 ms; maybe apply a, until packet 6; maybe write,; maybe apply b,; maybe write,',
+    'maybe apply e,; maybe apply c, until packet 4; maybe apply c, until completion 4; wait, 14 ms',
+    'maybe replace e, until packet 39; wait, 0.063 ms',
+  ];
+  expect(findingOn('two-disks-client-linstor', ...steps)).toBeUndefined();
+});
+
 describe('of three disks one is lost, and another cannot store its vote', () => {
   test('it leaves the cluster, so no write completes on its word', () => {
     const steps = [
