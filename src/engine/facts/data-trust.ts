@@ -102,7 +102,12 @@ function mayHaveLostNewestDisk(device: Device): boolean {
       disks.some(({ peerNodeId }) => vote.seenAs.get(peerNodeId) === kind);
     return (isOwnBlank || seenAs('blank')) && seenAs('voter');
   }
-  if (!isOwnBlank || disks.length % 2 === 0 || !disks.some(({ votersReport }) => votersReport?.matchesDisk))
+  const wasSetBack = device.backing?.superblock.stamps?.some((stamp) => stamp.wasSetBack) === true;
+  if (
+    !(isOwnBlank || wasSetBack) ||
+    disks.length % 2 === 0 ||
+    !disks.some(({ votersReport }) => votersReport?.matchesDisk)
+  )
     return false;
   return peerDevices
     .filter((peer) => !wantsBitmap(peer) && peer.options.peerTiebreaker)

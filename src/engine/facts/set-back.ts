@@ -11,10 +11,7 @@ export const exchangesStamps = ({ connection, resource }: PeerDevice): boolean =
 
 export function stampFor({ device, peerNodeId }: PeerDevice): Stamp {
   if (device.backing !== undefined) return device.backing.superblock.stamps?.[peerNodeId] ?? NO_STAMP;
-  return {
-    ...NO_STAMP,
-    seen: device.options.intentionalDiskless ? (device.vote.stamps[peerNodeId] ?? 0) : 0,
-  };
+  return { ...NO_STAMP, seen: device.vote.stamps[peerNodeId] ?? 0 };
 }
 
 /** How far the peer knows our disk to have got. */

@@ -9,6 +9,7 @@ import { noteVolumeRefusal } from '../model/refusals';
 import { afterDeferred, setState } from '../state/transaction';
 import { catchUpWith, forgetStamps } from '../uuid/stamps';
 import { setCurrentUuid } from '../uuid/stored-uuids';
+import { ownDiskKnowsVote } from '../facts/data-trust';
 
 const FOUND = 'Our disk is older than this peer has seen it: it was restored from a snapshot or a copy.';
 
@@ -71,6 +72,8 @@ function accept(peer: PeerDevice): void {
 function giveUpAttached(witness: Witness): void {
   const { device, resource } = witness.peer;
   if (device.now.disk < DiskState.Inconsistent || stampFor(witness.peer).given >= witness.seen) return;
+  // Our vote may have gone back with the disk. Without one we wait for every disk, or one with quorum.
+  if (resource.usesQuorum && ownDiskKnowsVote(device)) device.vote.set(0n, device.vote.doubtsAbsence);
   giveUp(device, [witness]);
   for (const connection of resource.connections)
     if (connection.link.up) resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);

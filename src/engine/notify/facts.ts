@@ -20,6 +20,7 @@ import { type SectorRange } from '../model/sector-range';
 import { nodesIn, nodesWhere } from '../node-mask';
 import { dueResyncs } from '../reconcile/due-resyncs';
 import { unagreedVoters } from '../facts/voters';
+import { isByConfiguration, seatOf } from '../../control/contract/membership';
 
 function hasDataOf(device: Device | undefined, uuid: bigint): boolean {
   const superblock = device?.backing?.superblock;
@@ -46,6 +47,9 @@ function stillHolds(resource: Resource, refusal: ConnectionRefusal): boolean {
       return true;
   }
 }
+
+const mayVote = ({ vote }: Device, node: number): boolean =>
+  vote.membership.sets.some((set) => isByConfiguration(set) || seatOf(set, node) !== 'none');
 
 const holdsForDevice = ({ now, size }: Device, refusal: DeviceRefusal): boolean =>
   'size' in refusal ? size === refusal.size : now.disk !== DiskState.UpToDate;
@@ -74,7 +78,9 @@ function volumeFacts(device: Device): VolumeFacts {
     volume: device.vnr,
     ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
     bitmapUuids: [...new Set(slots.map(({ bitmapUuid }) => bitmapUuid))].filter(Boolean).map(toHex64),
-    unconfiguredNodes: known.filter((node) => node !== resource.nodeId && !resource.connectionTo(node)),
+    unconfiguredNodes: known.filter(
+      (node) => node !== resource.nodeId && !resource.connectionTo(node) && mayVote(device, node),
+    ),
     ...(pendingVoters.length > 0 && { pendingVoters }),
     isResyncDue: dueResyncs(device).some(
       ({ kind }) => kind === 'bits-as-source' || kind === 'bits-as-target',

@@ -41,11 +41,25 @@ class Stamper {
     // That stamp may have overtaken this write.
     this.isWritten = true;
   }
-  noteHeard(node: number, stamp: number): void {
-    if (this.device.backing === undefined && this.heard.get(node) === stamp) return;
+  /** `isNews`: it is not stored yet. */
+  noteHeard(node: number, stamp: number, isNews: boolean): void {
     this.heard.set(node, stamp);
+    if (!isNews) return;
     this.hasNews = true;
     if (!this.isPausing) this.store();
+  }
+  /** Without a disk the vote keeps them: a node whose disk has failed still counts for quorum. */
+  storeInVote(): void {
+    const { resource, vote } = this.device;
+    if (
+      !resource.usesQuorum ||
+      this.heard.entries().every(([node, stamp]) => stamp <= (vote.stamps[node] ?? 0))
+    )
+      return;
+    const length = Math.max(vote.stamps.length, ...this.heard.keys().map((node) => node + 1));
+    vote.setStamps(
+      Array.from({ length }, (_, node) => Math.max(vote.stamps[node] ?? 0, this.heard.get(node) ?? 0)),
+    );
   }
 
   private store(): void {
@@ -59,14 +73,6 @@ class Stamper {
     this.isWritten = this.hasNews = false;
     if (device.backing === undefined) this.storeInVote();
     else if (device.now.disk >= DiskState.Inconsistent) this.storeOnDisk(isWritten);
-  }
-  private storeInVote(): void {
-    const { options, resource, vote } = this.device;
-    if (!options.intentionalDiskless || !resource.usesQuorum || this.heard.size === 0) return;
-    const length = Math.max(vote.stamps.length, ...this.heard.keys().map((node) => node + 1));
-    vote.setStamps(
-      Array.from({ length }, (_, node) => Math.max(vote.stamps[node] ?? 0, this.heard.get(node) ?? 0)),
-    );
   }
   private storeOnDisk(isWritten: boolean): void {
     const { device } = this;
@@ -93,10 +99,9 @@ export function noteReportedStamp(peer: PeerDevice, stamp: Pick<Stamp, 'given' |
 function takeStamp(peer: PeerDevice): void {
   const { device, peerNodeId, session } = peer;
   const given = session.reportedStamp?.given ?? 0;
-  if (given <= stampFor(peer).seen) return;
-  if (device.now.disk >= DiskState.Inconsistent) editStamp(peer, { seen: given });
-  else if (!device.options.intentionalDiskless) return;
-  stamperOf(device).noteHeard(peerNodeId, given);
+  const isNews = given > stampFor(peer).seen;
+  if (isNews && device.now.disk >= DiskState.Inconsistent) editStamp(peer, { seen: given });
+  if (given > 0) stamperOf(device).noteHeard(peerNodeId, given, isNews);
 }
 
 /** Part of every commit. A disk gets its first stamp unwritten, or a snapshot of it would pass for a new disk. */
@@ -104,7 +109,12 @@ export function followStamps(device: Device): void {
   const isNew = (peer: PeerDevice): boolean => stampFor(peer).given === 0;
   const witnesses = witnessesOf(device);
   witnesses.forEach(takeStamp);
-  if (device.now.disk >= DiskState.Inconsistent && witnesses.some(isNew)) stamperOf(device).noteWritten();
+  const { now, vote, options } = device;
+  if (now.disk >= DiskState.Inconsistent) {
+    if (vote.stamps.length > 0) vote.setStamps([]);
+    if (witnesses.some(isNew)) stamperOf(device).noteWritten();
+  } else if (!options.intentionalDiskless && (now.disk === DiskState.Failed || witnesses.length > 0))
+    stamperOf(device).storeInVote();
 }
 
 /** The disk counts as what this peer has seen last. */

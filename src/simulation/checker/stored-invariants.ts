@@ -202,7 +202,7 @@ function blindVoters(
   const blind = membersOf(primary).filter((node) => {
     const heard = node.machine.votes.recall(resourceName, volume).uuid;
     // A node's disk may fail, and then its stored vote decides alone.
-    return !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
+    return !isKnownAsSetBack(node, volume) && !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
   });
   // A tiebreaker that is getting a disk stays a tiebreaker until the membership has changed.
   const { sets } = behind.node.machine.votes.recall(resourceName, volume).membership;

@@ -133,6 +133,15 @@ test('a new thin disk gets all that was written since day 0, also from a node th
   expect(findingOn('two-disks-client-linstor', ...steps)).toBeUndefined();
 });
 
+describe('a disk is set back with its vote, and the disk with the newest data', () => {
+  test.each([
+    ['is away', 'three-disks', 'snapshot a; power-off b; set-back a; kill c'],
+    ['has failed', 'tiebreaker-io-error', 'snapshot a; set-back a,; refuse-writes b; up a'],
+  ])('%s: no old data get quorum', (_, layout, steps) => {
+    expect(findingOn(layout, 'promise data; stamps', steps)).toBeUndefined();
+  });
+});
+
 describe('of three disks one is lost, and another cannot store its vote', () => {
   test('it leaves the cluster, so no write completes on its word', () => {
     const steps = [
