@@ -168,6 +168,7 @@ test.each([
     };
   };
   expect(said(state()).includes('$ drbdsetup forget-peer r0 3')).toBe(votes);
+  expect(said(state())).not.toContain('forces quorum');
   expect(alpha.request({ command: 'forget-peer', resource: RESOURCE, peerNodeId: 3 })).toBe(0);
   expect(diagnoseHost(state()).map(({ id }) => id)).toEqual(votes ? ['voters-not-agreed'] : []);
   for (const other of [cluster.node('beta'), cluster.node('gamma')]) {
@@ -187,4 +188,21 @@ test('a resource that the engine has stopped is restarted, never resumed', () =>
   expect(diagnoseHost(state).flatMap(({ steps }) => steps.map(({ command }) => command))).toEqual(wanted);
   const plan = planCluster(RESOURCE, [state, beta.state], [], { gone: [], keep: undefined });
   expect(plan.steps.map(({ command }) => command)).toEqual(wanted);
+});
+
+test('without quorum, forgetting a removed host is shown as the force that it is', () => {
+  const cluster = clusterOf(4, { disks: 4, resource: { 'auto-promote': false, quorum: 'majority' } });
+  const alpha = cluster.node('alpha');
+  for (const peer of ['beta', 'gamma', 'delta']) cluster.type(alpha, `drbdadm disconnect --force r0:${peer}`);
+  cluster.type(alpha, 'drbdadm del-peer r0:delta');
+  const { configured, ...rest } = alpha.state;
+  const shrunk = configured && {
+    ...configured,
+    hosts: configured.hosts.slice(0, 3),
+    peers: configured.peers.slice(0, 2),
+  };
+  const forgetting = diagnoseHost({ ...rest, configured: shrunk })
+    .flatMap(({ steps }) => steps)
+    .filter(({ command }) => command.includes('forget-peer r0 3'));
+  expect(forgetting).toEqual([expect.objectContaining({ loses: expect.stringContaining('split brain') })]);
 });

@@ -89,6 +89,14 @@ export const forgetStep = (resource: string, nodes: readonly number[]): Step => 
     'removes its vote and its bitmap slot, and gives up any write that it alone has; should it ever come back it needs a full sync',
 });
 
+/** Without quorum, forgetting a voter forces the others to count without it. */
+export const hasQuorum = ({ resource }: Case): boolean =>
+  resource.devices.every(({ info }) => info.hasQuorum);
+export const forcedBy = (names: string): Pick<Step, 'first' | 'loses'> => ({
+  first: `make sure that ${names} is off and stays off: this forces quorum`,
+  loses: `all writes on the hosts that are not connected. If one of them is still running, this makes a split brain`,
+});
+
 function leftOverVotes(subject: Case): readonly Finding[] {
   const nodes = leftOverVoters(subject);
   if (nodes.length === 0) return [];
@@ -97,7 +105,7 @@ function leftOverVotes(subject: Case): readonly Finding[] {
     {
       id: 'removed-node-votes',
       weight: Weight.Degraded,
-      title: `removed ${names} still votes`,
+      title: `removed ${names} still ${nodes.length === 1 ? 'votes' : 'vote'}`,
       meaning: `The meta-data still list ${names}, which is not in the configuration of ${subject.host}. It counts as a missing host, so quorum is lost sooner than the configuration suggests.`,
       steps: [
         {
@@ -108,7 +116,7 @@ function leftOverVotes(subject: Case): readonly Finding[] {
         {
           ...forgetStep(subject.resource.name, nodes),
           where: 'every host with a disk',
-          first: `only if ${names} was removed for good`,
+          ...(hasQuorum(subject) ? { first: `only if ${names} was removed for good` } : forcedBy(names)),
         },
       ],
     },

@@ -116,7 +116,8 @@ function stepsAfter(
       return [
         askCluster(subject),
         {
-          first: 'Start the other hosts that have a disk. Go on only if that does not help.',
+          first:
+            'start the other hosts that have a disk. Go on only if one of them runs and has the data that you want',
           command: inTurn(
             drbdadm('disconnect', subject.resource.name),
             drbdadm('invalidate', subject.resource.name),

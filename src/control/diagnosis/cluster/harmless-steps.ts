@@ -2,9 +2,9 @@
 import { ErrorCode } from '../../contract/codes';
 import { ConnectionState, DiskState } from '../../contract/states';
 import { drbdadm, inTurn, onConnection } from '../commands';
-import { forgetStep, leftOverVoters, missingParts } from '../configuration-drift';
+import { forcedBy, forgetStep, hasQuorum, leftOverVoters, missingParts } from '../configuration-drift';
 import { demoteStep, isOpen, openerNames } from '../demote';
-import { listed, volumeName, Weight } from '../finding';
+import { isConnected, listed, volumeName, Weight } from '../finding';
 import { caseOf, type HostState, isStandby } from '../host-state';
 import { missedShrink } from '../missed-shrink';
 import { pacemakerFindings, releaseStep } from '../pacemaker-findings';
@@ -274,7 +274,13 @@ function resume(view: ClusterView, host: HostState): readonly PlanStep[] {
     .find(({ configured }) =>
       configured?.hosts.some(({ nodeId }) => nodeId !== undefined && nodes.includes(nodeId)),
     );
-  if (knowing === undefined) return [...steps, { ...forgetStep(view.name, nodes), where }];
+  if (knowing === undefined) {
+    if (hasQuorum(subject)) return [...steps, { ...forgetStep(view.name, nodes), where }];
+    // A host that we do not reach may be writing, with the votes of the removed ones.
+    if (!subject.resource.connections.every(isConnected)) return steps;
+    const names = listed(nodes.map((node) => `node-id ${node}`));
+    return [...steps, { ...forgetStep(view.name, nodes), ...forcedBy(names), where }];
+  }
   const first = `give all hosts the same configuration: that of ${knowing.host} has a host that is missing on ${where}`;
   return [...steps, { where, first, command: drbdadm('adjust', view.name), effect: 'applies it' }];
 }

@@ -84,7 +84,29 @@ export function acceptOlderData(view: ClusterView, gone: readonly string[]): rea
   const older = view.hosts.find((host) =>
     view.others(host).some((target) => refusalBetween(target, host)?.kind === 'behind-lost-primary'),
   );
-  return gone.length === 0 || older === undefined ? [] : force(view, older, gone);
+  if (gone.length === 0) return [];
+  if (older !== undefined) return force(view, older, gone);
+  const isSetBack = view.hosts.some((host) =>
+    view.others(host).some((peer) => refusalBetween(host, peer)?.kind === 'disk-set-back'),
+  );
+  return isSetBack ? view.hosts.flatMap((host) => forgetHosts(view, host, gone)) : [];
+}
+
+/** A disk that was restored from a snapshot is accepted when no other disk is left to wait for. */
+function forgetHosts(
+  view: ClusterView,
+  { host, resource }: HostState,
+  gone: readonly string[],
+): readonly PlanStep[] {
+  const nodes = (resource?.connections ?? [])
+    .filter(({ name }) => gone.includes(name))
+    .map(({ peerNodeId }) => peerNodeId);
+  const commands = nodes.flatMap((node) =>
+    ['del-peer', 'forget-peer'].map((verb) => drbdsetup(verb, view.name, node)),
+  );
+  if (commands.length === 0) return [];
+  const effect = `removes ${listed(gone)} until the next 'adjust', so that the restored disk is used`;
+  return [{ where: host, command: inTurn(...commands), effect, loses: 'all writes since the snapshot' }];
 }
 
 const hasUpToDateDisks = (view: ClusterView): boolean =>
