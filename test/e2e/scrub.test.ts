@@ -95,12 +95,20 @@ test('without a Primary and without auto-promote, the printed commands repair ev
   expect((await run('alpha', 'udrbd scrub r0')).status).toBe(0);
 });
 
-test('damage that was found wins no majority by a resync', async () => {
+test('a resync from a disk with known damage repairs it, and does not copy it', async () => {
   rot('alpha', 5);
   expect((await run('alpha', 'udrbd scrub r0')).status).toBe(2);
   await lab.drbdadm('alpha', 'invalidate-remote', 'r0:beta');
-  await until('the damage is copied', () => rotten().length === 2);
+  await until('the damage is gone', () => rotten().length === 0);
   await lab.until(...well);
+  expect([(await run('alpha', 'udrbd scrub r0')).status, rotten()]).toEqual([0, []]);
+});
+
+// A kernel module cannot be told of its damage, so its resyncs still copy it.
+test('damage that was found wins no majority by being copied', async () => {
+  rot('alpha', 5);
+  expect((await run('alpha', 'udrbd scrub r0')).status).toBe(2);
+  rot('beta', 5);
   // The second one reads what the first has recorded.
   for (let times = 0; times < 2; times++) {
     const { status, stdout } = await run('alpha', 'udrbd scrub r0 --repair');
@@ -110,15 +118,11 @@ test('damage that was found wins no majority by a resync', async () => {
   expect([(await run('alpha', 'udrbd scrub r0 --repair --keep gamma')).status, rotten()]).toEqual([0, []]);
 });
 
-test('damage that resyncs have copied to every disk is reported on every node, until it is accepted', async () => {
+test('damage that was copied to every disk is reported on every node, until it is accepted', async () => {
   rot('alpha', 10);
   expect((await run('alpha', 'udrbd scrub r0')).status).toBe(2);
   await untilWhy('gamma', (text) => text.includes('damaged blocks on alpha'));
-  for (const host of ['beta', 'gamma']) {
-    await lab.drbdadm('alpha', 'invalidate-remote', `r0:${host}`);
-    await until('the damage is copied', () => rotten().includes(host));
-    await lab.until(...well);
-  }
+  for (const host of ['beta', 'gamma']) rot(host, 10);
   expect(await run('gamma', 'udrbd scrub r0 --repair --keep gamma')).toMatchObject({
     status: 2,
     stdout: expect.stringContaining('40960+4096: it was wrong on alpha, and has been copied to every disk'),
