@@ -6,13 +6,19 @@ import { BLOCK } from '../../control/scrub/findings';
 import { type ScrubNews } from '../../control/scrub/scrub-line';
 import { type Host } from '../../engine/host';
 import { type Log } from '../../engine/ports';
+import { type VolumeCopies } from '../../engine/volume-copies';
 import { type JobContext } from '../jobs/job-server';
 import { whyNotHere } from './disks';
 import { Scrub } from './scrub';
 
+const canCompareAll = (copies: VolumeCopies): boolean =>
+  copies.running === undefined &&
+  copies.upToDate.length === copies.diskful.length &&
+  whyNotHere(copies, false) === undefined;
+
 export class CopyComparisons {
-  /** By volume: the comparison that runs, or that has ended at a difference. */
-  private readonly begun = new Map<string, { scrub: Scrub; endedAt?: number | undefined }>();
+  /** By volume: its comparison runs, or has ended at a difference behind this byte. */
+  private readonly begun = new Map<string, 'running' | number | undefined>();
 
   constructor(
     private readonly host: Host,
@@ -25,33 +31,32 @@ export class CopyComparisons {
     const copies = this.host.copies(resource, volume);
     const from = copies?.uncomparedFrom;
     const last = this.begun.get(name);
-    if (last !== undefined && (last.endedAt === undefined || last.endedAt === from)) return;
+    if (last === 'running' || last === from) return;
     this.begun.delete(name);
-    if (copies === undefined || from === undefined || copies.running !== undefined) return;
-    if (copies.upToDate.length < copies.diskful.length || whyNotHere(copies, false) !== undefined) return;
+    if (copies === undefined || from === undefined || !canCompareAll(copies)) return;
+    this.begun.set(name, 'running');
     const offset = from - (from % BLOCK);
-    const order = {
-      resource,
-      volume,
-      ranges: [{ offset, length: copies.exported.size - offset }],
-      repair: false,
-      awaited: [],
+    const ranges = [{ offset, length: copies.exported.size - offset }];
+    let hasEnded = false;
+    const end = (differs: boolean): void => {
+      if (hasEnded) return;
+      hasEnded = true;
+      waiter.remove();
+      // A scrub cannot be cancelled from within its own report.
+      this.host.ports.scheduler.soon({ run: () => scrub.cancel() });
+      if (!differs) return void this.begun.delete(name);
+      this.begun.set(name, copies.uncomparedFrom);
+      const text = `the disks differ, so this one may have copied damage: run 'udrbd scrub ${resource}'`;
+      this.log.write('error', `drbd ${name}: ${text}`);
     };
     const take = (news: ScrubNews): void => {
-      const run = this.begun.get(name);
-      if (run === undefined || run.endedAt !== undefined || news.type === 'waiting' || news.type === 'save')
-        return;
-      if (news.type === 'stretch' && news.damaged.length === 0 && news.missing.length === 0) return;
-      // A scrub cannot be cancelled from within its own report.
-      this.host.ports.scheduler.soon({ run: () => run.scrub.cancel() });
-      if (news.type !== 'stretch' || news.damaged.length === 0) return void this.begun.delete(name);
-      run.endedAt = copies.uncomparedFrom ?? -1;
-      this.log.write(
-        'error',
-        `drbd ${name}: the disks differ, so this one may have copied damage: run 'udrbd scrub ${resource}'`,
-      );
+      if (news.type === 'done' || news.type === 'failed') end(false);
+      else if (news.type === 'stretch' && news.damaged.length + news.missing.length > 0)
+        end(news.damaged.length > 0);
     };
-    this.begun.set(name, { scrub: new Scrub(this.host, order, take) });
+    // Somebody's scrub may be faster.
+    const waiter = copies.onStateChange(() => copies.uncomparedFrom === undefined && end(false));
+    const scrub = new Scrub(this.host, { resource, volume, ranges, repair: false, awaited: [] }, take);
   }
 }
 

@@ -8,6 +8,7 @@ import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type SectorRange } from '../model/sector-range';
 import { sendCopyRecord } from '../send/tell-stamp';
+import { wakeStateWaiters } from '../model/waiters';
 
 function setRecord(device: Device, record: CopyRecord | undefined): void {
   const { backing, peerDevices } = device;
@@ -15,6 +16,7 @@ function setRecord(device: Device, record: CopyRecord | undefined): void {
   backing.superblock.copyRecord = record;
   backing.writeSuperblock();
   for (const peer of peerDevices) if (peer.now.repl > ReplicationState.Off) sendCopyRecord(peer);
+  if (record === undefined) wakeStateWaiters(device.resource);
 }
 
 /** Called when we begin a resync as its target. In the first resync of a cluster there is only one good disk. */
