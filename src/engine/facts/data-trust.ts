@@ -100,7 +100,7 @@ function mayHaveLostNewestDisk(device: Device): boolean {
   if (vote.uuid !== 0n) {
     const seenAs = (kind: SeenDisk): boolean =>
       disks.some(({ peerNodeId }) => vote.seenAs.get(peerNodeId) === kind);
-    return (isOwnBlank || seenAs('blank')) && seenAs('voter');
+    return ((isOwnBlank && vote.mayBeOnOwnDisk) || seenAs('blank')) && seenAs('voter');
   }
   const wasSetBack = device.backing?.superblock.stamps?.some((stamp) => stamp.wasSetBack) === true;
   if (

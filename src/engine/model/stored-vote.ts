@@ -39,6 +39,8 @@ export class StoredVote {
   unknownTo: NodeMask = NO_NODES;
   /** Nodes seen after the last disk that may have had the voted UUID. That disk may have resynced any other before it was replaced. */
   seenSince: NodeMask = NO_NODES;
+  /** The voted UUID, if we have taken it without a disk, and no disk of ours has had it since. */
+  private takenWithoutDisk = 0n;
   /** By node id: what its disk was when we last saw it. */
   readonly seenAs = new Map<number, SeenDisk>();
 
@@ -78,7 +80,13 @@ export class StoredVote {
     return this.stage === 'failing';
   }
 
-  set(uuid: bigint, doubtsAbsence: boolean): void {
+  get mayBeOnOwnDisk(): boolean {
+    return this.takenWithoutDisk !== this.uuid;
+  }
+
+  set(uuid: bigint, doubtsAbsence: boolean, hasData = true): void {
+    if (hasData) this.takenWithoutDisk = 0n;
+    else if (withoutPrimaryBit(uuid) !== this.uuid) this.takenWithoutDisk = withoutPrimaryBit(uuid);
     if (withoutPrimaryBit(uuid) !== this.uuid) this.unknownTo = NO_NODES;
     this.want({ ...this.wanted, uuid: withoutPrimaryBit(uuid) | (doubtsAbsence ? 1n : 0n) });
   }

@@ -1,7 +1,7 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { afterDeferred, refreshDerivedState } from '../state/transaction';
-import { currentUuidOf, ownDiskKnowsVote } from '../facts/data-trust';
+import { currentUuidOf, isRealUuid, ownDiskKnowsVote } from '../facts/data-trust';
 import { doubtsAbsence, holdsStaleVote, knowsVote, uuidToVoteFor } from '../facts/vote';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -29,7 +29,12 @@ export function takeBackVote(device: Device, unused: bigint): void {
   if (sameUuid(device.vote.uuid, unused)) store(device, currentUuidOf(device));
 }
 
-const store = (device: Device, uuid: bigint): void => device.vote.set(uuid, doubtsAbsence(device));
+const store = (device: Device, uuid: bigint): void =>
+  device.vote.set(
+    uuid,
+    doubtsAbsence(device),
+    device.now.disk >= DiskState.Inconsistent && isRealUuid(currentUuidOf(device)),
+  );
 
 /** A node that cannot store its vote leaves the cluster, so that the others neither count it nor wait for it. */
 export function voteProgressed(device: Device): void {

@@ -142,6 +142,12 @@ describe('a disk is set back with its vote, and the disk with the newest data', 
   });
 });
 
+test('a blank disk does not wait for a UUID that its former disk never had', () => {
+  const steps =
+    'slow-disk b 0.92,; wait; wait, 0.11 ms; kill a,; up a, 710 ms; replace a, until change 7; crash b; expect a disk UpToDate';
+  expect(findingOn('two-disks-client', 'promise data', steps)).toBeUndefined();
+});
+
 describe('of three disks one is lost, and another cannot store its vote', () => {
   test('it leaves the cluster, so no write completes on its word', () => {
     const steps = [
