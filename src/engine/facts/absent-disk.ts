@@ -77,7 +77,7 @@ function lacksOurUuid({ device, peerNodeId }: PeerDevice): boolean {
 }
 
 /** A sync target disconnects, or loses its disk, at a point where it may already have received all blocks. */
-function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceChange): boolean {
+export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceChange): boolean {
   if (old.pdsk !== DiskState.Inconsistent || old.repl < ReplicationState.Established) return false;
   if (next.repl !== ReplicationState.Off && next.pdsk >= DiskState.Inconsistent) return false;
   // A diskless node is not the sync source, and cannot see the resync's progress.
