@@ -1,7 +1,7 @@
 /** Has our disk gone back in time, as by a restored snapshot, and what follows from that? See docs/internals/stamps.md. */
 import { DiskState, ReplicationState } from '../../control/contract/states';
 import { NO_STAMP, type Stamp } from '../../metadata/stamps';
-import { relationTo } from '../model/lineage';
+import { lineageOf, relationTo } from '../model/lineage';
 import { type PeerDevice, wantsBitmap } from '../model/objects';
 import { currentUuidOf, isRealUuid } from './data-trust';
 import { peerDiscards } from './verify-choice';
@@ -22,6 +22,16 @@ export const stampAtPeer = ({ session }: PeerDevice): number =>
 export function findsUsSetBack(peer: PeerDevice): boolean {
   const { given } = stampFor(peer);
   return given > 0 && given < stampAtPeer(peer) && isRealUuid(currentUuidOf(peer.device));
+}
+
+/** Our disk may belong to another resource, and then its stamps mean nothing. The comparison of UUIDs refuses it. */
+export function isUnrelated({ uuids, device, connection }: PeerDevice, peerDisk: DiskState): boolean {
+  if (uuids === undefined || device.backing === undefined || connection.discardMyData) return false;
+  if (peerDisk < DiskState.Inconsistent || !isRealUuid(uuids.currentUuid)) return false;
+  const { currentUuid, historyUuids, bitmapUuids } = lineageOf(device.backing.superblock);
+  return [currentUuid, ...historyUuids, ...bitmapUuids]
+    .filter(isRealUuid)
+    .every((uuid) => relationTo(uuids, uuid) === 'unknown');
 }
 
 /** If not, we have been written to since we were set back, or the peer has missed writes of its own. */

@@ -1,7 +1,14 @@
 /** What is done with our disk when a peer finds it set back (facts/set-back.ts). */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { DeviceFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
-import { findsUsSetBack, judgeSetBack, knowsOurData, stampAtPeer, stampFor } from '../facts/set-back';
+import {
+  findsUsSetBack,
+  isUnrelated,
+  judgeSetBack,
+  knowsOurData,
+  stampAtPeer,
+  stampFor,
+} from '../facts/set-back';
 import { setAllSlots, setSlot, superblockOf, syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type Device, type PeerDevice } from '../model/objects';
@@ -28,7 +35,8 @@ const witnessOf = (peer: PeerDevice): Witness => ({
 /** In a handshake. True: the nodes must not connect this time. */
 export function handleSetBack(peer: PeerDevice, peerDisk: DiskState): boolean {
   const { device, resource, connection } = peer;
-  if (device.now.disk < DiskState.Inconsistent || !findsUsSetBack(peer)) return false;
+  if (device.now.disk < DiskState.Inconsistent || !findsUsSetBack(peer) || isUnrelated(peer, peerDisk))
+    return false;
   const verdict = connection.dryRun
     ? 'wait'
     : judgeSetBack(peer, peerDisk, device.now.disk === DiskState.Inconsistent);
@@ -48,7 +56,8 @@ export function admitsDisk(device: Device): boolean {
   const superblock = superblockOf(device);
   const isBlank = (superblock.flags & DeviceFlag.CONSISTENT) === 0;
   const witnesses = device.peerDevices.filter(
-    (peer) => peer.now.repl > ReplicationState.Off && findsUsSetBack(peer),
+    (peer) =>
+      peer.now.repl > ReplicationState.Off && findsUsSetBack(peer) && !isUnrelated(peer, peer.now.pdsk),
   );
   const verdicts = witnesses.map((peer) => judgeSetBack(peer, peer.now.pdsk, isBlank));
   if (verdicts.includes('give-up')) {

@@ -188,6 +188,30 @@ test('a disk whose stamps a kernel module has erased is not taken for set back',
   expect(cluster.logs()).not.toMatch(/restored from/);
 });
 
+test('the disk of another resource is refused as unrelated, and is not taken for a restored one', () => {
+  const { cluster } = writtenAfter(() => []);
+  const [, b] = cluster.named;
+  cluster.powerOff(b);
+  const { medium, index } = placeOf(b);
+  const found = readSuperblock({ medium, index });
+  if ('defect' in found) throw new Error(found.defect);
+  const foreign = {
+    currentUuid: 0x1234n,
+    historyUuids: found.historyUuids.map(() => 0n),
+    peers: found.peers.map((slot) => ({ ...slot, bitmapUuid: 0n })),
+    stamps: found.stamps?.map((stamp) => ({ ...stamp, given: 1 })) ?? [],
+  };
+  medium.writeNow(
+    layoutFor(medium.size, index, found).superblockByte,
+    encodeSuperblock09({ ...found, ...foreign }),
+  );
+  b.machine.votes.clear();
+  cluster.start(b);
+  cluster.settle();
+  expect(b.kernelLog()).toMatch(/Unrelated data/);
+  expect(b.kernelLog()).not.toMatch(/restored from/);
+});
+
 test('an idle disk gets no writes for stamps', () => {
   const { cluster } = writtenAfter(() => [], TIEBREAKER);
   const versions = () => cluster.hosts.map((host) => placeOf(host).medium.version);
