@@ -38,7 +38,9 @@ for (const side of SIDES)
     await primary.write(data);
     secondary.plant({ ...data, label: 'rotten' });
     await primary.sh('drbdadm verify r0');
-    await pair.onBoth((node) => logs(node, /Out of sync: start=800, size=16 /));
+    // The two blocks get a line each if their reads end in the other order.
+    const found = /Out of sync: start=800, size=16 |start=808, size=8 [^]*Out of sync: start=800, size=8 /;
+    await pair.onBoth((node) => logs(node, found));
     await pair.bothShow(/cs:Connected.*\n.* oos:8\b/);
     await primary.sh('drbdadm disconnect r0; drbdadm connect r0');
     expect(await pair.resyncTo(secondary)).toBe(8);
