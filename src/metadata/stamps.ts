@@ -1,6 +1,6 @@
 /**
  * Ours alone, in the reserved words of each peer's entry in a v09 superblock (metadata.md 2.1): how far two disks have seen each other get.
- * A kernel module and earlier releases write zeros there, which mean "not known".
+ * A kernel module and udrbd 0.2 write zeros there, which mean "not known".
  */
 import { viewOf } from './field-table';
 import { NODE_SLOTS } from './superblock-flags';
@@ -10,7 +10,7 @@ export interface Stamp {
   readonly given: number;
   /** The highest `given` that the peer's disk has reported to us. */
   readonly seen: number;
-  /** Another node has found this disk set back since `given` last counted up, so it has been resynced. */
+  /** Another node has found this disk restored since `given` last counted up, so it has been resynced. */
   readonly wasSetBack: boolean;
 }
 export const NO_STAMP: Stamp = { given: 0, seen: 0, wasSetBack: false };

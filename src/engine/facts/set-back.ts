@@ -34,7 +34,7 @@ export function isUnrelated({ uuids, device, connection }: PeerDevice, peerDisk:
     .every((uuid) => relationTo(uuids, uuid) === 'unknown');
 }
 
-/** If not, we have been written to since we were set back, or the peer has missed writes of its own. */
+/** If not, we have been written to since we were restored, or the peer has missed writes of its own. */
 export const knowsOurData = ({ uuids, device }: PeerDevice): boolean =>
   uuids !== undefined && relationTo(uuids, currentUuidOf(device)) !== 'unknown';
 
@@ -44,21 +44,21 @@ export const knowsOurData = ({ uuids, device }: PeerDevice): boolean =>
  */
 export type SetBackVerdict = 'give-up' | 'resynced' | 'accept' | 'wait';
 
-/** For a peer that finds us set back. `isBlank`: our disk is Inconsistent. */
+/** For a peer that finds our disk restored. `isBlank`: our disk is Inconsistent. */
 export function judgeSetBack(peer: PeerDevice, peerDisk: DiskState, isBlank: boolean): SetBackVerdict {
   const { device, connection, resource } = peer;
   const { wasSetBack } = stampFor(peer);
   if (wasSetBack && peerDisk < DiskState.Inconsistent) return 'resynced';
   if (isBlank || connection.discardMyData) return 'give-up';
   const mayReplaceUs = knowsOurData(peer) && !(resource.isPrimary && device.now.disk === DiskState.UpToDate);
-  // Our source may have been set back too, if by less.
+  // Our source may have been restored too, if by less.
   if (wasSetBack) return mayReplaceUs && peerDisk >= DiskState.Consistent ? 'give-up' : 'resynced';
   if (peerDisk < DiskState.Inconsistent) return hasMetAllDisks(peer) ? 'accept' : 'wait';
   if (peerDiscards(peer)) return 'accept';
   return mayReplaceUs && peerDisk >= DiskState.Outdated ? 'give-up' : 'wait';
 }
 
-/** None of them knows better, so all were set back together, as by LINSTOR's rollback. */
+/** None of them knows better, so all were restored together, as by LINSTOR's rollback. */
 const hasMetAllDisks = ({ device }: PeerDevice): boolean =>
   device.peerDevices
     .filter(wantsBitmap)

@@ -1,4 +1,4 @@
-/** What is done with our disk when a peer finds it set back (facts/set-back.ts). */
+/** What is done with our disk when a peer finds it restored (facts/set-back.ts). */
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { DeviceFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import {

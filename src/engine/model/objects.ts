@@ -39,7 +39,7 @@ export interface HostSettings {
   readonly protocolMax?: number | undefined;
   /** What to announce in place of `OWN_EXTENSIONS`: with 0 peers treat this engine as a kernel module, for the simulator. */
   readonly extensions?: bigint | undefined;
-  /** Disks that were set back are detected (uuid/stamps.ts). The daemon always sets it; histories that count packets leave it out. */
+  /** Disks that were restored are detected (uuid/stamps.ts). The daemon always sets it; histories that count packets leave it out. */
   readonly usesStamps?: boolean | undefined;
   readonly exportListener?: ExportListener;
   /** For front ends that report no close, as a loop device: closes what is no longer open. `done` is an engine input of its own. */

@@ -104,7 +104,7 @@ function takeStamp(peer: PeerDevice): void {
   if (given > 0) stamperOf(device).noteHeard(peerNodeId, given, isNews);
 }
 
-/** Part of every commit. A disk gets its first stamp unwritten, or a snapshot of it would pass for a new disk. */
+/** Part of every commit. A disk gets its first stamp unwritten, or a snapshot of it would be treated as a new disk. */
 export function followStamps(device: Device): void {
   const isNew = (peer: PeerDevice): boolean => stampFor(peer).given === 0;
   const witnesses = witnessesOf(device);
