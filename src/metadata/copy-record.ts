@@ -1,7 +1,7 @@
 /** Ours alone, in the padding of a v09 superblock (metadata.md 2.1): this disk was copied from others, and may have their damage. */
 import { decodeFields, encodeFields, type RecordOf, viewOf } from './field-table';
 
-const [OFFSET, BYTES] = [1392, 16];
+const [OFFSET, BYTES] = [1520, 16];
 const MAGIC = 0x75636f70;
 
 const FIELDS = {

@@ -16,7 +16,7 @@ export interface Stamp {
 export const NO_STAMP: Stamp = { given: 0, seen: 0, wasSetBack: false };
 
 /** In the padding: the reserved words hold stamps. */
-const [TAG_OFFSET, TAG] = [1408, 0x75737470];
+const [TAG_OFFSET, TAG] = [1516, 0x75737470];
 const WAS_SET_BACK = 2 ** 31;
 const placeOf = (node: number): number => 136 + 32 * node;
 

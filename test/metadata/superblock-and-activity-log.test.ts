@@ -192,3 +192,13 @@ test('al-extents is limited by the ring', () => {
   expect(alMaxExtents({ alStripes: 1, alStripeSize4k: 8 })).toBe(6433);
   expect(alMaxExtents({ alStripes: 4, alStripeSize4k: 64 })).toBe(65534);
 });
+
+test("udrbd's own records leave the bookmark of DRBD 9.3.5 zero, and are read back", () => {
+  const own = {
+    copyRecord: { sources: 2, comparedUpTo: 4096 },
+    stamps: Array.from({ length: 32 }, () => ({ given: 1, seen: 2, wasSetBack: false })),
+  };
+  const bytes = encodeSuperblock09({ ...freshSuperblock09(1), ...own });
+  expect(bytes.subarray(1392, 1432)).toEqual(new Uint8Array(40));
+  expect(decodeSuperblock09(bytes)).toMatchObject(own);
+});
