@@ -65,6 +65,8 @@ export class DiskWatch {
   private requests = new AgeList<Watched>();
   private timer: TimerHandle | undefined;
   private answeredAt = -Infinity;
+  /** When we last waited for room without a limit. That time does not count against the disk. */
+  private excusedAt = -Infinity;
   /** Failed reads whose cause is being sought, and the results that wait for that. */
   private examinations = 0;
   private held: { readonly request: Watched; readonly error: ErrnoCode }[] = [];
@@ -160,7 +162,9 @@ export class DiskWatch {
     if (this.requests.oldest === undefined) return;
     const { since } = this.requests.oldest;
     const { age, silence } = this.owner.patience();
-    const [tooOld, tooSilent] = [since + age, Math.max(since, this.answeredAt) + silence];
+    if (age === Infinity && this.isOutOfRoom) this.excusedAt = scheduler.now();
+    const tooOld = Math.max(since, this.excusedAt) + age;
+    const tooSilent = Math.max(since, this.answeredAt) + silence;
     const left = Math.min(tooOld, tooSilent) - scheduler.now();
     if (left > 0) this.timer = scheduler.after(Math.min(LOOK, Math.ceil(left)), this);
     else this.giveUp(tooOld <= tooSilent ? age : silence);

@@ -30,6 +30,8 @@ export class DiskMedium {
   needsWriteBack = false;
   /** While it hangs: the ends of the operations that it was asked for. */
   hanging: (() => void)[] | undefined;
+  /** It hangs because its file system is full. */
+  isOutOfRoom = false;
   /** Operations that have ended. */
   operations = 0;
   cacheLosses = 0;
@@ -50,6 +52,7 @@ export class DiskMedium {
   stopHanging(): void {
     const { hanging = [] } = this;
     this.hanging = undefined;
+    this.isOutOfRoom = false;
     for (const end of hanging) end();
   }
 

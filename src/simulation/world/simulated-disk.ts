@@ -89,6 +89,9 @@ export class SimulatedDisk implements Disk {
   get needsWriteBack(): boolean {
     return this.medium.needsWriteBack;
   }
+  get isOutOfRoom(): boolean {
+    return this.medium.isOutOfRoom;
+  }
   get blockSize(): number {
     return this.medium.blockSize;
   }

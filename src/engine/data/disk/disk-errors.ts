@@ -4,12 +4,12 @@ import { DiskState, Role } from '../../../control/contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';
 import { type Patience } from '../../disk/disk-watch';
-import { hasUpToDatePeerDisk } from '../../facts/derived';
 import { logLine } from '../../model/object-log';
-import { type Device } from '../../model/objects';
+import { type Device, type PeerDevice } from '../../model/objects';
 import { noteDiskRefusal } from '../../model/refusals';
 import { Errno, type ErrnoCode, flushFailed } from '../../ports';
 import { changeState } from '../../state/transaction';
+import { awaitedSince } from '../writes/request-timer';
 
 function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
   if (backing === undefined || io.diskWatch?.lastError !== Errno.ENOSPC) return { kind: 'disk-error', place };
@@ -64,13 +64,18 @@ export function flushData(device: Device, backing: BackingDevice, done: Done): v
 const PATIENCE_OF_FORCE = 2000;
 const PATIENCE_OF_DOWN = 8000;
 
+/** Milliseconds without an answer after which a peer may be waiting for room, too. */
+const STALLED = 1000;
+const takesWrites = ({ now, connection }: PeerDevice): boolean =>
+  now.pdsk === DiskState.UpToDate && connection.resource.time < awaitedSince(connection) + STALLED;
+
 /**
  * Nodes that are alike run full together, and would all give up their disks. So only a Primary does, for a peer that still
- * answers; a Secondary is dropped by its Primary (ko-count), and returns when it has room.
+ * takes writes; a Secondary is dropped by its Primary (ko-count), and returns when it has room.
  */
 const waitsForRoom = (device: Device): boolean =>
   device.io.diskWatch?.isOutOfRoom === true &&
-  !(device.resource.now.role === Role.Primary && hasUpToDatePeerDisk(device));
+  !(device.resource.now.role === Role.Primary && device.peerDevices.some(takesWrites));
 
 const diskTimeoutOf = (device: Device): number =>
   device.diskOptions?.diskTimeout && !waitsForRoom(device) ? device.diskOptions.diskTimeout * 100 : Infinity;

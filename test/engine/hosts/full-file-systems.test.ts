@@ -1,0 +1,41 @@
+// A write to a thin disk waits while its file system is full. Only a Primary gives up its disk, for a peer that takes writes.
+import { DiskState } from '../../../src/control/contract/states';
+import { QuorumCluster } from './quorum-cluster';
+
+const mediumOf = (host) => host.machine.medium(host.engine.minors.get(0).backing.dataDisk.path);
+const runFull = (host) => Object.assign(mediumOf(host), { hanging: [], isOutOfRoom: true });
+
+function writing(net) {
+  const cluster = new QuorumCluster({ disks: 3, net });
+  const [a] = cluster.named;
+  a.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': 60 }, setDefaults: false });
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  return cluster;
+}
+
+test.each([
+  ['are dropped and return', { 'ko-count': 1, timeout: 40 }],
+  ['outlast disk-timeout', { 'ko-count': 7, timeout: 60 }],
+])('no disk is given up while all are full and the peers %s', (_, net) => {
+  const cluster = writing(net);
+  const [a, b, c] = cluster.named;
+  const media = [b, c, a].map(runFull);
+  const pending = cluster.beginWrite(a, 0, 2);
+  cluster.world.run(20_000);
+  // The Primary is the last to notice the room.
+  for (const medium of media.slice(0, 2)) medium.stopHanging();
+  cluster.world.run(4000);
+  media[2].stopHanging();
+  cluster.expectDone(pending);
+  expect(a.log.join('\n')).not.toMatch(/-> Failed/);
+  cluster.expectHealthy(2);
+});
+
+test('a Primary that alone is full goes on with the disks of its peers', () => {
+  const cluster = writing({});
+  const [a] = cluster.named;
+  runFull(a);
+  cluster.expectDone(cluster.beginWrite(a, 0, 2));
+  expect(a.disk).toBeLessThanOrEqual(DiskState.Failed);
+});
