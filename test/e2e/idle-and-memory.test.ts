@@ -1,12 +1,12 @@
 /** What a daemon costs: wake-ups of an idle one, memory of one that replicates. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { pause } from '../until';
+import { pause, until } from '../until';
 import { Cluster } from './cluster';
 
 const MiB = 1024 * 1024;
 const daemons = [0, 1];
-const seconds = 7;
+const seconds = 15;
 
 /** How often all threads of a process went to sleep of their own accord. */
 function sleeps(pid: number): number {
@@ -25,6 +25,13 @@ function peakMemory(pid: number): number {
 test('two connected daemons with nothing to do wake less than five times a second', async () => {
   const cluster = await Cluster.ready(2);
   try {
+    // After the first sync they still store stamps, compile and collect garbage.
+    await until('the daemons have settled', async () => {
+      const total = (): number => sleeps(cluster.daemon(0)) + sleeps(cluster.daemon(1));
+      const before = total();
+      await pause(1000);
+      return total() - before < 10;
+    });
     const counts = daemons.map((index) => [sleeps(cluster.daemon(index))]);
     for (let second = 0; second < seconds; second++) {
       await pause(1000);
