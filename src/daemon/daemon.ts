@@ -48,6 +48,7 @@ import { JobServer } from './jobs/job-server';
 import { StackedDisks } from './disk/stacked-disks';
 import { HostVotes } from './votes/host-votes';
 import { compareCopies } from './scrub/compare-copies';
+import { rangeRefusal } from '../control/contract/request-ranges';
 
 export interface DaemonSettings {
   readonly directory: string;
@@ -113,6 +114,8 @@ export class Daemon {
       { directory, nodeName, release, held: true, kept: settings.control, onPlaced },
       {
         onRequest: (request, respond, from, hasLeft) => {
+          const refusal = rangeRefusal(request);
+          if (refusal !== undefined) return respond(refusal);
           restarts.onRequest(request);
           if (request.command === 'new-path') namespaces.newPath(request, from, respond);
           else if (request.command === 'new-minor')

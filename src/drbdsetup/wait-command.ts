@@ -88,7 +88,7 @@ async function choose(
   resource: ResourceSnapshot,
 ): Promise<{ readonly peers: readonly Waited[]; readonly timeouts: Timeouts }> {
   let timeouts = readTimeouts(invocation);
-  const start = Date.now();
+  const start = performance.now();
   const peers: Waited[] = [];
   for (const { peerNodeId, name, peerDevices } of resource.connections) {
     for (const { volume, info } of peerDevices) {
@@ -184,7 +184,7 @@ function listen(
     };
     const check = (): void => {
       if (!dumped) return;
-      const now = Date.now();
+      const now = performance.now();
       const isOver = ({ deadline }: Waited): boolean => deadline !== undefined && deadline <= now;
       const open = peers.filter((peer) => !peer.done);
       if (open.length === 0) return finish(0);
@@ -222,16 +222,16 @@ function listen(
 /** Tells of a long wait on standard error: in one line on a terminal, else now and then. */
 function progressTeller({ io, context }: Invocation): (text: string | undefined) => void {
   const columns = io.terminalColumns;
-  let told = Date.now();
+  let told = performance.now();
   let shown = '';
   return (text) => {
     if (text === undefined) return io.stderr(columns === undefined || shown === '' ? '' : '\r\u001b[K');
     if (
       text === shown ||
-      Date.now() - told < (columns === undefined ? PROGRESS_IN_PIPE : PROGRESS_ON_TERMINAL)
+      performance.now() - told < (columns === undefined ? PROGRESS_IN_PIPE : PROGRESS_ON_TERMINAL)
     )
       return;
-    [told, shown] = [Date.now(), text];
+    [told, shown] = [performance.now(), text];
     const line = `${context.resource}: ${text}`;
     io.stderr(columns === undefined ? `${line}\n` : `\r${line.slice(0, columns - 1)}\u001b[K`);
   };
@@ -246,7 +246,7 @@ async function untilInSync(
 ): Promise<string | undefined> {
   const tell = progressTeller(invocation);
   try {
-    for (let wait = 1, moved = Date.now(); ; wait = Math.min(2 * wait, LONGEST_PAUSE)) {
+    for (let wait = 1, moved = performance.now(); ; wait = Math.min(2 * wait, LONGEST_PAUSE)) {
       const [resource] = await connection.dump(invocation.context.resource);
       const open = peers
         .map(({ peerNodeId, volume, deadline = Infinity }) => ({
@@ -255,7 +255,7 @@ async function untilInSync(
         }))
         .filter(({ kind }) => kind !== 'done');
       if (open.length === 0) return undefined;
-      const [now, text] = [Date.now(), [...new Set(open.map((one) => one.text))].join('; ')];
+      const [now, text] = [performance.now(), [...new Set(open.map((one) => one.text))].join('; ')];
       if (open.some(({ kind }) => kind !== 'stuck')) moved = now;
       const isAlone = !waitAfterSplitBrain && open.some(({ kind }) => kind === 'stand-alone');
       if (isAlone || now - moved > STUCK_PATIENCE || open.every(({ deadline }) => deadline <= now))

@@ -17,6 +17,7 @@ import { afterCommit } from './reactions/after-commit';
 import { finishChange } from './reactions/finish-actions';
 import { changeState } from './state/transaction';
 import { storeVote, voteProgressed } from './uuid/store-vote';
+import { reportException } from './state/invariants';
 
 /** A DRBD host without resources. Requests enter by `handleRequest` (admin/handle-request.ts). */
 export function createHost(ports: EnginePorts, settings: HostSettings): Host {
@@ -28,6 +29,7 @@ export function createHost(ports: EnginePorts, settings: HostSettings): Host {
       finishChange,
       afterCommit,
       isolate,
+      onException: reportException,
       startReceiver: (connection) => receiver.start(connection),
       endAttempt: (connection) => receiver.endAttempt(connection),
       failConnection: (connection, reason) => receiver.fail(connection, reason),

@@ -111,8 +111,8 @@ export async function killPrograms(host: LabHost): Promise<void> {
     for (const pid of running) killed.add(pid);
     await pause(1);
   }
-  const deadline = Date.now() + PATIENCE;
-  while (([...killed].some(holdsFiles) || isServed(host.runDirectory)) && Date.now() < deadline)
+  const deadline = performance.now() + PATIENCE;
+  while (([...killed].some(holdsFiles) || isServed(host.runDirectory)) && performance.now() < deadline)
     await pause(1);
   // This process must see its own connections to the daemon close.
   await pause(1);
@@ -127,15 +127,15 @@ export async function killSupervisor(host: LabHost): Promise<void> {
 }
 
 async function stopPrograms(host: Place, patience: number): Promise<void> {
-  const deadline = Date.now() + patience;
+  const deadline = performance.now() + patience;
   const asked = new Map<number, number>();
   for (let quiet = 0; quiet < LOOKS;) {
     const running = programsOf(host, ALL_PROGRAMS);
     quiet = running.length > 0 ? 0 : quiet + 1;
-    if (Date.now() >= deadline) send(running, 'SIGKILL');
+    if (performance.now() >= deadline) send(running, 'SIGKILL');
     else {
-      const now = Date.now();
-      const due = running.filter((pid) => now - (asked.get(pid) ?? 0) >= ASK_AGAIN);
+      const now = performance.now();
+      const due = running.filter((pid) => now - (asked.get(pid) ?? -Infinity) >= ASK_AGAIN);
       send(due, 'SIGTERM');
       for (const pid of due) asked.set(pid, now);
     }

@@ -101,12 +101,13 @@ function onlyResource(status: LabStatus): (names: readonly string[]) => LabStatu
 }
 
 async function untilAll(lab: Lab, conditions: readonly Condition[]): Promise<void> {
-  const deadline = Date.now() + PATIENCE * Math.max(3, lab.hosts.length);
+  const deadline = performance.now() + PATIENCE * Math.max(3, lab.hosts.length);
   for (let wait = 1; ; wait = Math.min(2 * wait, 50)) {
     const status = onlyResource(await labStatus(lab));
     const left = conditions.map((one) => whyNot(status(one.names), one)).find((text) => text !== undefined);
     if (left === undefined) return;
-    if (Date.now() > deadline) throw new LabError(`Timed out waiting for the hosts to connect: ${left}`);
+    if (performance.now() > deadline)
+      throw new LabError(`Timed out waiting for the hosts to connect: ${left}`);
     await pause(wait);
   }
 }

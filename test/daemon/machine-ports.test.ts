@@ -152,13 +152,17 @@ describe('the log', () => {
   });
   test('does not drown in lines, but errors and lines of another level pass', async () => {
     const file = path.join(folder, 'log');
-    let now = 0;
-    const log = new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => now });
+    const monotonic = jest.spyOn(performance, 'now').mockReturnValue(0);
+    let wallClock = 3_600_000;
+    const log = new DaemonLog({ file, toStandardError: false, verbose: false, clock: () => wallClock });
     for (let i = 0; i < 10_000; i++) log.write('info', 'again');
     log.write('error', 'the disk is gone');
     log.write('notice', 'r0 is back');
-    now = 10_000;
+    // Ten seconds pass, in which the clock is set back by an hour.
+    monotonic.mockReturnValue(10_000);
+    wallClock = 10_000;
     log.write('info', 'later');
+    monotonic.mockRestore();
     await log.written(60_000);
     const lines = fs.readFileSync(file, 'utf8').trim().split('\n');
     expect(lines.length).toBeLessThan(2100);

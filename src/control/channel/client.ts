@@ -39,8 +39,8 @@ async function awaitDaemon(
   started: StartedDaemon,
   timeoutMs: number,
 ): Promise<ControlClient> {
-  const deadline = Date.now() + timeoutMs;
-  for (let pause = 4; Date.now() < deadline; pause = Math.min(pause * 1.5, 50)) {
+  const deadline = performance.now() + timeoutMs;
+  for (let pause = 4; performance.now() < deadline; pause = Math.min(pause * 1.5, 50)) {
     await new Promise((resolve) => setTimeout(resolve, pause));
     const client = await tryOpen(directory);
     if (client !== undefined) return client;
@@ -81,11 +81,11 @@ const NEEDS_ROOT =
 
 /** Undefined only if no daemon lives. */
 async function openIfServed(directory: string, patienceMs: number): Promise<ControlClient | undefined> {
-  const deadline = Date.now() + patienceMs;
+  const deadline = performance.now() + patienceMs;
   for (;;) {
     const client = await tryOpen(directory);
     if (client !== undefined || !isServed(directory)) return client;
-    if (Date.now() > deadline) throw unreachable(directory);
+    if (performance.now() > deadline) throw unreachable(directory);
     await new Promise((resolve) => setTimeout(resolve, LOOK));
   }
 }

@@ -71,11 +71,11 @@ function takeLock(places: LockPlaces, name: string): void {
   const reason = whyNotOurs(places.lockFolder);
   if (reason !== undefined)
     throw new ControlError('not-permitted', `Cannot lock minors in ${places.lockFolder}: ${reason}.`);
-  const deadline = Date.now() + PATIENCE_MS;
+  const deadline = performance.now() + PATIENCE_MS;
   for (;;) {
     const holder = attempt(places, name);
     if (holder === undefined) return;
-    if (Date.now() >= deadline) throw new MinorLocked(name, holder);
+    if (performance.now() >= deadline) throw new MinorLocked(name, holder);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, POLL_MS);
   }
 }

@@ -104,15 +104,20 @@ function findHolders(devices: readonly KernelDevice[], ignored = process.pid): H
   return devices.map((device) => found.get(device) ?? []);
 }
 
-/** At a fraction of the cost of finding it. */
-function isStillThere(device: KernelDevice, { pid, fd, write, mountPoint }: Holder): boolean {
-  if (mountPoint !== undefined)
-    return mountedDevices(`/proc/${pid}`).some((mounted) => mounted.device === device);
-  const match = matcher([device]);
-  // The descriptor's number may have been used again.
-  return fd === undefined
-    ? usersInKernel([device], match).length > 0
-    : descriptor(pid, fd, match)?.[1].write === write;
+/** At a fraction of the cost of finding them. Each mount table and the list of loop devices are read once for all. */
+function areStillThere(holders: readonly (readonly [device: KernelDevice, holder: Holder])[]): boolean[] {
+  const tables = new Map<number, ReadonlySet<KernelDevice>>();
+  const mountedFor = (pid: number) => new Set(mountedDevices(`/proc/${pid}`).map(({ device }) => device));
+  const below = holders.flatMap(([device, { fd, mountPoint }]) =>
+    (fd ?? mountPoint) === undefined ? device : [],
+  );
+  const usedByKernel = new Map(below.length === 0 ? [] : usersInKernel(below, matcher(below)));
+  return holders.map(([device, { pid, fd, write, mountPoint }]) => {
+    if (mountPoint !== undefined) return tables.getOrInsertComputed(pid, mountedFor).has(device);
+    if (fd === undefined) return usedByKernel.has(device);
+    // The descriptor's number may have been used again.
+    return descriptor(pid, fd, matcher([device]))?.[1].write === write;
+  });
 }
 
 /** The mount(8) whose file system is reading its superblock: it has no descriptor, and is in no mount table yet. */
@@ -127,8 +132,7 @@ export const searches = {
   findMounter,
   deviceOfMount: (pid: number, mountId: number): KernelDevice | undefined =>
     deviceOfMount(`/proc/${pid}`, mountId),
-  areStillThere: (holders: readonly (readonly [device: KernelDevice, holder: Holder])[]): boolean[] =>
-    holders.map(([device, holder]) => isStillThere(device, holder)),
+  areStillThere,
   hasOpenForWriting: (pid: number, device: KernelDevice): boolean =>
     descriptorsOf(pid, matcher([device])).some(([, { write }]) => write),
 };

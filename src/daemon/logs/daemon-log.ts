@@ -77,7 +77,7 @@ export class DaemonLog implements Log {
   }
 
   private mayWrite(level: LogLevel): boolean {
-    const now = this.clock();
+    const now = performance.now();
     const before = this.allowances.get(level) ?? { lines: BURST, at: now };
     const lines = Math.min(BURST, before.lines + ((now - before.at) / 1000) * PER_SECOND);
     this.allowances.set(level, { lines: lines < 1 ? lines : lines - 1, at: now });

@@ -1,6 +1,7 @@
 /** The module parameter usermode_helper: a file in the run directory that shows the helper program and changes it. */
 import fs from 'node:fs';
 import path from 'node:path';
+import { writeWhole } from '../../control/channel/write-whole';
 
 export const helperParameterPath = (runDirectory: string): string =>
   path.join(runDirectory, 'usermode_helper');
@@ -8,7 +9,7 @@ export const helperParameterPath = (runDirectory: string): string =>
 /** Writes `program` there. The result gives what the file says now; undefined if it is empty or gone. */
 export function publishHelper(runDirectory: string, program: string): () => string | undefined {
   const file = helperParameterPath(runDirectory);
-  fs.writeFileSync(file, `${program}\n`);
+  writeWhole(file, `${program}\n`);
   return () => {
     try {
       return fs.readFileSync(file, 'utf8').trim() || undefined;

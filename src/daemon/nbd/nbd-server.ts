@@ -133,8 +133,8 @@ export class NbdServer {
   /** Tools, disks and peers need descriptors, too. */
   private hasRoom(fd: number): boolean {
     const { limit, scarce, reserved } = roomAfter(fd);
-    if (scarce && Date.now() > this.lastWarning + WARN_AGAIN) {
-      this.lastWarning = Date.now();
+    if (scarce && performance.now() > this.lastWarning + WARN_AGAIN) {
+      this.lastWarning = performance.now();
       this.onError(
         `the daemon's file descriptors are used up (limit ${limit}): clients are turned away. Raise the limit (LimitNOFILE, ulimit -n)`,
       );

@@ -120,14 +120,14 @@ export async function runInProcess(
   const columns = isShown && call.tool === 'drbdsetup' ? io.columns?.() : undefined;
   if (columns !== undefined) world.terminalColumns = columns;
   const work = tool(decodeWords(call.words), world);
-  const began = Date.now();
-  let since = began;
+  const began = performance.now();
+  let since = Date.now();
   let result = await within(work, settings.seconds, settings.order?.before);
   // The time that a daemon takes to start does not count; that wait has a limit of its own.
   while (
     result === 'expired' &&
     call.tool === 'drbdsetup' &&
-    wasDaemonStarting(env, since, Date.now() - began)
+    wasDaemonStarting(env, since, performance.now() - began)
   ) {
     since = Date.now();
     result = await within(work, settings.seconds, undefined);

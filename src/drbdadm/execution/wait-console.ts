@@ -60,9 +60,9 @@ function operatorGivesUp(output: TextOutput): { readonly done: Promise<void>; st
 
 function showElapsed(step: WaitStep, output: TextOutput): NodeJS.Timeout | undefined {
   if (step.dialogRefresh === 0) return undefined;
-  const started = Date.now();
+  const started = performance.now();
   return setInterval(() => {
-    const elapsed = Math.round((Date.now() - started) / 1000);
+    const elapsed = Math.round((performance.now() - started) / 1000);
     output.stdout(`\x1b[s\x1b[31G[${String(elapsed).padStart(4)}]:\x1b[u`);
   }, step.dialogRefresh * 1000);
 }

@@ -39,7 +39,14 @@ import { reviewMembership } from '../uuid/change-membership';
 
 /** `answer` is called exactly once, possibly much later. */
 export function handleRequest(host: HostState, request: ControlRequest, answer: Answer): void {
-  dispatch(request.command, host, request, answer);
+  const resource =
+    'resource' in request ? host.resources.get(request.resource) : host.minors.get(request.minor)?.resource;
+  if (resource === undefined) return dispatch(request.command, host, request, answer);
+  const once: Answer = (reply) => {
+    if (resource.openAnswers.delete(once)) answer(reply);
+  };
+  resource.openAnswers.add(once);
+  resource.scheduler.contain(() => dispatch(request.command, host, request, once));
 }
 
 /** For commands that change inputs of quorum. Not new-peer: only the peer-device-options that follow say whether that node has a vote. */

@@ -101,7 +101,7 @@ export class BalancedPaths {
       this.streams.control.add(control);
       return;
     }
-    const { scheduler } = connection.resource.host.ports;
+    const { scheduler } = connection.resource;
     const grace = connection.options.pingTimeout * 100;
     this.streams = {
       data: new BalancedStream(data, scheduler, grace, (first) => this.agreeOn(first)),

@@ -57,7 +57,7 @@ export class EstablishStreams implements ConnectWaiter {
     /** With load-balance-paths each path is established by itself. */
     private readonly balancedPath?: Path,
   ) {
-    const { scheduler } = connection.resource.host.ports;
+    const { scheduler } = connection.resource;
     const arrivals: ArrivalWaiter = {
       onArrived: () => this.acceptNext(),
       onNotArrived: () => {

@@ -241,15 +241,17 @@ export class Receiver {
       if (link.phase === 'features') logLine(connection, 'error', 'timeout while waiting for feature packet');
       this.retry(connection);
     });
+    const { scheduler } = connection.resource;
+    const [readData, readControl] = [() => this.readData(connection), () => this.readControl(connection)];
     link.adopt(streams.data, streams.control, {
       onAdopted: () => {
         tuneStreams(connection);
         sendFeatures(connection);
       },
-      onDataReadable: () => this.readData(connection),
-      onControlReadable: () => this.readControl(connection),
-      onDataClosed: (error) => this.onDataClosed(connection, error),
-      onControlClosed: () => this.onControlClosed(connection),
+      onDataReadable: () => scheduler.contain(readData),
+      onControlReadable: () => scheduler.contain(readControl),
+      onDataClosed: (error) => scheduler.contain(() => this.onDataClosed(connection, error)),
+      onControlClosed: () => scheduler.contain(() => this.onControlClosed(connection)),
     });
   }
   private limitDataWait(connection: Connection, wait: number, onTimer: () => void): void {

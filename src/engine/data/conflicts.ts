@@ -8,7 +8,7 @@ import { type SectorRange } from '../model/sector-range';
 export function wakeConflicts(device: Device): void {
   const { io } = device;
   if (io.conflicts.length === 0) return;
-  io.conflictTask.soon(device.resource.host.ports.scheduler, {
+  io.conflictTask.soon(device.resource.scheduler, {
     run: () => {
       const waiting = io.conflicts;
       io.conflicts = [];

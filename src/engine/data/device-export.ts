@@ -79,10 +79,10 @@ export class DeviceExport implements ExportedDevice, OpenFileOwner {
 
   open(identity: OpenerIdentity, write: boolean, nonBlocking: boolean, waiter: OpenWaiter): void {
     const file = new OpenFile(this.device, identity, this);
-    this.admit(file, write ? 'write' : 'read', nonBlocking, (error) => {
-      if (error === 0) waiter.onOpened(file);
-      else waiter.onOpenFailed(error);
-    });
+    const done: Done = (error) => (error === 0 ? waiter.onOpened(file) : waiter.onOpenFailed(error));
+    this.device.resource.scheduler.contain(() =>
+      this.admit(file, write ? 'write' : 'read', nonBlocking, done),
+    );
   }
   becomeWriter(file: OpenFile, waiter: IoWaiter): void {
     if (file.writable) this.device.resource.soon(() => waiter.onIoDone(0));

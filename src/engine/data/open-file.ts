@@ -20,7 +20,7 @@ export class OpenFile implements Opener {
   writable = false;
   open = true;
   flushFails = false;
-  readonly since = this.device.resource.host.ports.scheduler.wallClock();
+  readonly since = this.device.resource.scheduler.wallClock();
 
   constructor(
     readonly device: Device,
@@ -78,7 +78,7 @@ export class OpenFile implements Opener {
   }
 
   flush(waiter: IoWaiter): void {
-    new AppFlush(this.device, this, waiter).start();
+    this.device.resource.scheduler.contain(() => new AppFlush(this.device, this, waiter).start());
   }
   findExtents(
     offset: number,
@@ -86,15 +86,17 @@ export class OpenFile implements Opener {
     most: number,
     done: (extents: readonly Extent[]) => void,
   ): void {
-    findExtents(this.device, offset, offset + length, most, done);
+    this.device.resource.scheduler.contain(() =>
+      findExtents(this.device, offset, offset + length, most, done),
+    );
   }
   becomeWriter(waiter: IoWaiter): void {
-    this.owner.becomeWriter(this, waiter);
+    this.device.resource.scheduler.contain(() => this.owner.becomeWriter(this, waiter));
   }
   close(): void {
     if (!this.open) return;
     this.open = false;
-    this.owner.closed(this);
+    this.device.resource.scheduler.contain(() => this.owner.closed(this));
   }
 
   private isValid(offset: number, length: number, aligned: boolean): boolean {
@@ -106,8 +108,14 @@ export class OpenFile implements Opener {
 
 function inTurn<R extends ReadRequest | WriteRequest>(request: R, start: (request: R) => void): void {
   const { device } = request;
-  if (device.io.depth.tryEnter(device.resource.options.maxIoDepth)) start(request);
-  else device.io.depth.wait({ run: () => start(request) });
+  const { options, scheduler } = device.resource;
+  if (!device.io.depth.tryEnter(options.maxIoDepth))
+    return device.io.depth.wait({ run: () => start(request) });
+  try {
+    start(request);
+  } catch (error) {
+    scheduler.onException(error);
+  }
 }
 
 /** One operation of the application: it completes when all of its requests have. */
@@ -134,14 +142,14 @@ class AppIo implements IoWaiter, Task {
   /** Completes the operation with this result, in a task of its own. */
   fail(error: ErrnoCode): void {
     this.error = error;
-    this.device.resource.host.ports.scheduler.soon(this);
+    this.device.resource.scheduler.soon(this);
   }
   run(): void {
     this.partDone(this.error);
   }
   onIoDone(error: ErrnoCode): void {
     const { io, resource } = this.device;
-    io.depth.leave(resource.options.maxIoDepth, resource.host.ports.scheduler);
+    io.depth.leave(resource.options.maxIoDepth, resource.scheduler);
     this.partDone(error);
   }
   private partDone(error: ErrnoCode): void {

@@ -37,6 +37,8 @@ export interface DiskWatchOwner {
   onCacheLost(): void;
   /** `isExamining` has changed. */
   onExamination(): void;
+  /** The waiter of a request has thrown. */
+  onException(error: unknown): void;
 }
 
 /** An entry in the list of requests in flight, which is ordered by age. */
@@ -127,7 +129,11 @@ export class DiskWatch {
       if (request.changesData && error !== Errno.ENOSPC && error !== Errno.ENODATA) this.doubtCache();
     }
     this.requests.unlink(request);
-    request.waiter.onDiskDone(error);
+    try {
+      request.waiter.onDiskDone(error);
+    } catch (exception) {
+      this.owner.onException(exception);
+    }
   }
 
   doubtCache(): void {

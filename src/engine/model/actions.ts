@@ -19,6 +19,7 @@ export interface Actions {
   afterCommit(change: StateChange): void;
   /** Suspends I/O as `suspend-io` does, and goes StandAlone. */
   isolate(resource: Resource): void;
+  onException(resource: Resource, error: unknown): void;
 
   // --- the streams of a connection
   /** Unconnected was committed. */

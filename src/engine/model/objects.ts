@@ -31,6 +31,8 @@ import { TransactionState } from './transaction-state';
 import { ResourceTwopc } from './twopc-state';
 import { StoredVote } from './stored-vote';
 import { type VotersReport } from './voters-report';
+import { ResourceScheduler } from './resource-scheduler';
+import { type ControlReply } from '../../control/contract/requests';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -52,7 +54,7 @@ export interface HostSettings {
   readonly onPeerAway?: ((connection: Connection) => void) | undefined;
   /** A note from a peer's daemon about its scrubs (volume-copies.ts). The engine does not interpret it. */
   readonly onScrubNote?: (resource: string, volume: number, note: Uint8Array) => void;
-  /** `isolate` stops the I/O and the connections of that resource alone. `createHost` makes `throw` the default. */
+  /** `isolate` stops the I/O and the connections of that resource alone, also after an exception. `createHost` makes `throw` the default. */
   readonly onViolation?: 'throw' | 'isolate';
   /** Called for every packet that violates the protocol. Between two udrbd hosts that is a defect in one of them. */
   readonly onPeerFault?: (fault: PeerFault) => void;
@@ -155,6 +157,11 @@ export class Resource {
   readonly transaction = new TransactionState();
   readonly twopc = new ResourceTwopc();
   readonly io = new ResourceIo();
+  readonly scheduler = new ResourceScheduler(this.host.ports.scheduler, (error) =>
+    this.host.actions.onException(this, error),
+  );
+  /** Of the requests that are not answered yet. */
+  readonly openAnswers = new Set<(reply: ControlReply) => void>();
 
   constructor(
     readonly host: HostState,
@@ -188,11 +195,11 @@ export class Resource {
     return this.host.ports.scheduler.now();
   }
   after(milliseconds: number, onTimer: () => void): TimerHandle {
-    return this.host.ports.scheduler.after(milliseconds, { onTimer });
+    return this.scheduler.after(milliseconds, { onTimer });
   }
   /** Runs `run` as a task: after the current input, before the next. */
   soon(run: () => void): void {
-    this.host.ports.scheduler.soon({ run });
+    this.scheduler.soon({ run });
   }
   connectionTo(peerNodeId: number): Connection | undefined {
     return this.connections.find((connection) => connection.peerNodeId === peerNodeId);
@@ -330,7 +337,7 @@ export class Device {
     this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
     this.vote = new StoredVote(resource.host.ports.votes, this, () =>
-      resource.host.actions.voteProgressed(this),
+      resource.scheduler.contain(() => resource.host.actions.voteProgressed(this)),
     );
   }
 

@@ -21,7 +21,7 @@ export function whenStateChanges(resource: Resource, check: () => boolean): Wait
 export function wakeStateWaiters(resource: Resource): void {
   const { waiters, wakeTask } = resource.transaction;
   if (waiters.size === 0) return;
-  wakeTask.soon(resource.host.ports.scheduler, {
+  wakeTask.soon(resource.scheduler, {
     run: () => {
       for (const waiter of [...waiters]) if (waiters.has(waiter) && waiter.check()) waiters.delete(waiter);
     },
@@ -84,7 +84,7 @@ export class MovableTimer implements TimerWaiter {
 
   set(delay: number): void {
     this.due = this.resource.time + delay;
-    this.handle ??= this.resource.host.ports.scheduler.after(delay, this);
+    this.handle ??= this.resource.scheduler.after(delay, this);
   }
   cancel(): void {
     this.handle?.cancel();
@@ -93,7 +93,7 @@ export class MovableTimer implements TimerWaiter {
   onTimer(): void {
     const left = this.due - this.resource.time;
     this.handle = undefined;
-    if (left > 0) this.handle = this.resource.host.ports.scheduler.after(left, this);
+    if (left > 0) this.handle = this.resource.scheduler.after(left, this);
     else this.fire(this.resource);
   }
 }

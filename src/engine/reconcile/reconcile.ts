@@ -36,7 +36,7 @@ const isUnblocked = (before: DueResync, { patience, kind }: DueResync): boolean 
 
 /** To be called after every change of state, and when a peer's UUIDs or late out-of-sync bits have come. */
 export function reconcile(device: Device): readonly Waiting[] {
-  const { scheduler } = device.resource.host.ports;
+  const { scheduler } = device.resource;
   announceClearedSlots(device);
   announceExposedUuid(device);
   raiseNewestData(device);
@@ -62,7 +62,7 @@ export function reconcile(device: Device): readonly Waiting[] {
 }
 
 function startDue(device: Device): void {
-  const { scheduler } = device.resource.host.ports;
+  const { scheduler } = device.resource;
   for (const one of reconcile(device)) {
     if (scheduler.now() < one.since + one.due.patience) continue;
     one.since = Infinity;

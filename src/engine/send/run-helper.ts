@@ -21,7 +21,7 @@ export function runHelper(
       if (exitCode === 0) logLine(on, 'info', `${call} exit code 0`);
       else logLine(on, 'warning', `${call} exit code ${exitCode} (0x${rawStatus.toString(16)})`);
       host.notices.helper(command, on, 'response', rawStatus);
-      done(exitCode);
+      resource.scheduler.contain(() => done(exitCode));
     },
   });
 }

@@ -6,6 +6,7 @@ import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { servedSize } from '../facts/device-size';
+import { StateCode } from '../../control/contract/codes';
 
 type Invariant<T> = readonly [text: string, holds: (subject: T) => boolean];
 
@@ -122,7 +123,19 @@ export function reportViolation(resource: Resource, invariant: string): void {
   const advice =
     'This is a defect of udrbd: please report it with `udrbd report`, then `drbdadm down` and `drbdadm up`.';
   logLine(resource, 'alert', `Invariant violated: ${invariant}. Suspending I/O and disconnecting. ${advice}`);
-  resource.soon(() => resource.host.actions.isolate(resource));
+  // Not contained: if even this fails, the resource cannot be stopped without the daemon.
+  resource.host.ports.scheduler.soon({ run: () => resource.host.actions.isolate(resource) });
+}
+
+/** What was to follow the failed step will never run, so the commands that wait for this resource are answered now. */
+export function reportException(resource: Resource, error: unknown): void {
+  if (resource.host.settings.onViolation !== 'isolate') throw error;
+  const invariant = `no exception is thrown (${String(error)})`;
+  if (resource.violation !== invariant && error instanceof Error)
+    logLine(resource, 'alert', error.stack ?? '');
+  reportViolation(resource, invariant);
+  const text = `A defect of udrbd has stopped this resource: ${String(error)}. See 'drbdadm why ${resource.name}'.`;
+  for (const answer of [...resource.openAnswers]) answer({ code: StateCode.UnknownError, infoTexts: [text] });
 }
 
 /** Called when the operator resumes I/O. */

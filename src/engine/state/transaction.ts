@@ -117,7 +117,7 @@ export function afterDeferred(resource: Resource, work: () => void): void {
 }
 
 function schedule(resource: Resource): void {
-  resource.transaction.deferredTask.soon(resource.host.ports.scheduler, { run: () => drain(resource) });
+  resource.transaction.deferredTask.soon(resource.scheduler, { run: () => drain(resource) });
 }
 
 function drain(resource: Resource): void {

@@ -85,7 +85,7 @@ class Followers implements TimerWaiter {
   }
 
   private pingLater(): void {
-    this.timer = this.device.resource.host.ports.scheduler.after(PING_AFTER_MILLISECONDS, this);
+    this.timer = this.device.resource.scheduler.after(PING_AFTER_MILLISECONDS, this);
   }
   onTimer(): void {
     this.pingLater();

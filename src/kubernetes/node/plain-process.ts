@@ -37,7 +37,8 @@ export const plainProcess: Service = {
   async remove() {
     const pid = isServed(RUN_DIRECTORY) ? runningPid(RUN_DIRECTORY) : undefined;
     if (pid !== undefined) process.kill(pid, 'SIGTERM');
-    for (const deadline = Date.now() + STOP_PATIENCE; isServed(RUN_DIRECTORY); await pause(LOOK))
-      if (Date.now() > deadline) throw new Error(`The daemon does not end: see ${RUN_DIRECTORY}/drbdd.log`);
+    for (const deadline = performance.now() + STOP_PATIENCE; isServed(RUN_DIRECTORY); await pause(LOOK))
+      if (performance.now() > deadline)
+        throw new Error(`The daemon does not end: see ${RUN_DIRECTORY}/drbdd.log`);
   },
 };

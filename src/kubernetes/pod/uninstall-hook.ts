@@ -49,10 +49,10 @@ export async function uninstallEverywhere(selector: string): Promise<void> {
         "Delete those volumes and uninstall again, or keep udrbd with 'helm rollback RELEASE REVISION'.",
     );
   for (const pod of pods) await annotatePod(pod, ANNOTATION, 'yes');
-  for (const deadline = Date.now() + PATIENCE; ; await pause(LOOK)) {
+  for (const deadline = performance.now() + PATIENCE; ; await pause(LOOK)) {
     const left = await objections(pods, notRemoved);
     if (left.length === 0) return say(`udrbd is removed from ${pods.length} nodes`);
-    if (Date.now() < deadline) continue;
+    if (performance.now() < deadline) continue;
     for (const pod of pods) await annotatePod(pod, ANNOTATION, null);
     throw new Error(
       `udrbd could not be removed everywhere, and is being installed again:\n${left.join('\n')}`,

@@ -65,11 +65,11 @@ async function waitFor(options: WaitOptions): Promise<void> {
   const conditions = options.for.map((text) => parseCondition(text, names));
   const missing = (status: LabStatus): readonly string[] =>
     conditions.map((condition) => whyNot(status, condition)).filter((text) => text !== undefined);
-  const deadline = Date.now() + options.timeout;
+  const deadline = performance.now() + options.timeout;
   for (let wait = SHORTEST_WAIT; ; wait = Math.min(2 * wait, LONGEST_WAIT)) {
     const left = missing(await labStatus(lab));
     if (left.length === 0) return;
-    if (Date.now() > deadline)
+    if (performance.now() > deadline)
       throw new LabError(`After ${durationText(options.timeout)} ${left.join('; ')}.`);
     await new Promise((resolve) => setTimeout(resolve, wait));
   }

@@ -136,7 +136,7 @@ async function comeBack(stage: Stage): Promise<void> {
 }
 
 async function play(stage: Stage, script: Script): Promise<void> {
-  const began = Date.now();
+  const began = performance.now();
   await bringUp(stage);
   await firstSync(stage, script);
   const content = await writeFileSystem(stage);
@@ -144,7 +144,7 @@ async function play(stage: Stage, script: Script): Promise<void> {
   await comeBack(stage);
   stage.narrator.title('Both hosts are taken down');
   for (const host of stage.lab.hosts) await stage.run(host, 'drbdadm', 'down', 'r0');
-  stage.narrator.note(`\nAll as it should be, in ${((Date.now() - began) / 1000).toFixed(1)} s.`);
+  stage.narrator.note(`\nAll as it should be, in ${((performance.now() - began) / 1000).toFixed(1)} s.`);
 }
 
 function showLogs(stage: Stage): void {

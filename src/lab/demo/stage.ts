@@ -42,12 +42,12 @@ export class Stage {
     holds: (state: DeviceState) => boolean,
     watch: (state: DeviceState) => void = () => undefined,
   ): Promise<DeviceState> {
-    const deadline = Date.now() + PATIENCE;
+    const deadline = performance.now() + PATIENCE;
     for (;;) {
       const state = await this.state(host);
       watch(state);
       if (holds(state)) return state;
-      if (Date.now() > deadline) this.narrator.check(what, false, JSON.stringify(state));
+      if (performance.now() > deadline) this.narrator.check(what, false, JSON.stringify(state));
       await pause(50);
     }
   }

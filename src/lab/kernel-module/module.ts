@@ -65,10 +65,10 @@ export async function unloadModule(): Promise<void> {
 }
 
 async function end(pid: number): Promise<void> {
-  const deadline = Date.now() + PATIENCE;
+  const deadline = performance.now() + PATIENCE;
   if (!signal(pid, 'SIGTERM')) return;
   while (signal(pid, 0)) {
-    if (Date.now() > deadline) throw new ModuleError(`the daemon ${pid} does not end`);
+    if (performance.now() > deadline) throw new ModuleError(`the daemon ${pid} does not end`);
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
 }

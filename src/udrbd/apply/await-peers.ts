@@ -19,7 +19,7 @@ export async function awaitPeers(joining: Joining, names: readonly string[]): Pr
     ...(me.disk === undefined ? [] : [state.disk]),
     ...peersOf(state).flatMap(({ isDiskful, disk }) => (isDiskful ? [disk] : [])),
   ];
-  const began = Date.now();
+  const began = performance.now();
   let progress = '';
   // Pacemaker may take the resource down for a moment when it first meets it.
   for (let lastWell = began, isSaid = false; ; await pause(isSaid ? 500 : 100)) {
@@ -32,15 +32,15 @@ export async function awaitPeers(joining: Joining, names: readonly string[]): Pr
           .map((peer) => peer.outOfSync)
           .join()
       : progress;
-    if (now !== progress) [progress, lastWell] = [now, Date.now()];
-    if (isConnected && !isSaid && Date.now() - began > SYNCING) {
+    if (now !== progress) [progress, lastWell] = [now, performance.now()];
+    if (isConnected && !isSaid && performance.now() - began > SYNCING) {
       say(
         1,
         "# wait until the disks are UpToDate: 'drbdadm status' shows the progress, and Ctrl-C does no harm",
       );
       isSaid = true;
     }
-    const waited = Date.now() - lastWell;
+    const waited = performance.now() - lastWell;
     if (state !== undefined && !isConnected && waited > CONNECTING) {
       const absent = await absentPeers({ ...joining, cluster: { ...cluster, nodes } });
       if (absent.some(({ isFault }) => isFault))

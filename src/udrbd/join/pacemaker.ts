@@ -59,11 +59,11 @@ export const joinedNodes = (status: string): string[] =>
 
 /** Pacemaker has no plans for a node whose own Pacemaker is still starting, so `awaitPacemaker` would not wait for them. */
 export async function awaitJoined(names: readonly string[]): Promise<void> {
-  for (const deadline = Date.now() + 60_000; ; await pause(500)) {
+  for (const deadline = performance.now() + 60_000; ; await pause(500)) {
     const joined = joinedNodes(ask('cibadmin', '--query', '--scope=status') ?? '');
     const absent = names.filter((name) => !joined.some((other) => sameHost(name, other)));
     if (absent.length === 0) return;
-    if (Date.now() > deadline)
+    if (performance.now() > deadline)
       return say(1, `# Pacemaker does not see ${listed(absent)} yet: look at 'crm_mon -1' there`);
   }
 }
@@ -195,8 +195,8 @@ const hasCoordinator = (): boolean =>
 export async function waitForCoordinator({ name }: Cluster, ms: number): Promise<void> {
   if (hasCoordinator()) return;
   say(1, '# wait until Pacemaker has quorum and has elected its coordinator: some 20 seconds');
-  for (const deadline = Date.now() + ms; !hasCoordinator(); await pause(500))
-    if (Date.now() > deadline || (await resourceState(name)) === undefined)
+  for (const deadline = performance.now() + ms; !hasCoordinator(); await pause(500))
+    if (performance.now() > deadline || (await resourceState(name)) === undefined)
       throw new SetupError(
         "Pacemaker has no quorum: 'corosync-cfgtool -s' shows which nodes Corosync reaches on UDP port 5405. Then repeat this command.",
       );

@@ -68,11 +68,11 @@ export function enableAndStart(...units: readonly string[]): void {
 
 /** For what is refused for a moment, while another node connects or its manager tries to promote it. */
 export async function insist(...command: CommandLine): Promise<void> {
-  for (const deadline = Date.now() + 60_000; ; await pause(500)) {
+  for (const deadline = performance.now() + 60_000; ; await pause(500)) {
     try {
       return run(...command);
     } catch (error) {
-      if (Date.now() > deadline) throw error;
+      if (performance.now() > deadline) throw error;
     }
   }
 }

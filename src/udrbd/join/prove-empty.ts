@@ -24,10 +24,10 @@ export function provenEmpty(joining: Joining, plan: DiskPlan, hasSource: boolean
     1,
     `# read all ${size} of ${path}, to be sure that it is empty. With --data-on HOST, a full sync takes the place of this.`,
   );
-  let told = Date.now();
+  let told = performance.now();
   const found = findData(path, contents, (bytes) => {
-    if (Date.now() - told < TELL_EVERY) return;
-    told = Date.now();
+    if (performance.now() - told < TELL_EVERY) return;
+    told = performance.now();
     say(1, `# ${roughSize(bytes)} of ${size} are empty`);
   });
   return found === undefined

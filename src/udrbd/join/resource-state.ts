@@ -120,9 +120,9 @@ export async function stateWhen(
   holds: (state: ResourceState) => boolean,
   ms: number,
 ): Promise<ResourceState | undefined> {
-  const deadline = Date.now() + ms;
+  const deadline = performance.now() + ms;
   for (let wait = 10; ; wait = Math.min(2 * wait, 200)) {
-    const isLate = Date.now() > deadline;
+    const isLate = performance.now() > deadline;
     const state = await resourceState(name);
     if (state === undefined || holds(state) || isLate) return state;
     await pause(wait);

@@ -73,6 +73,9 @@ export function open(
     scheduler: clock,
     diskOptions: () => ({ ...DISK_OPTIONS, ...options }),
     onMetaDataError: (where) => errors.push(where),
+    onException: (error) => {
+      throw error;
+    },
     onDirtyTimer: () => undefined,
     patience: () => ({ age: Infinity, silence: Infinity }),
     onDiskHangs: () => undefined,

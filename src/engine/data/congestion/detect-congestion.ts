@@ -15,7 +15,7 @@ export function watchCongestion({ connection, device }: PeerDevice): void {
   const { io, options, resource } = connection;
   if (!connection.capabilities.pullsAhead) return;
   if (options.onCongestion === 'block' || !thresholdReached(connection, device)) return;
-  io.congestionTask.soon(resource.host.ports.scheduler, { run: () => handleCongestion(connection, device) });
+  io.congestionTask.soon(resource.scheduler, { run: () => handleCongestion(connection, device) });
 }
 
 /**

@@ -31,13 +31,14 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
   const options = device.diskOptions;
   if (options === undefined) throw new Error(`drbd${minor} has no disk options`);
   const owner: BackingOwner = {
-    scheduler: resource.host.ports.scheduler,
+    scheduler: resource.scheduler,
     diskOptions: () => device.diskOptions ?? options,
     onMetaDataError: (where) => handleDiskError(device, where, 'meta-data'),
     patience: () => patienceWithDisk(device),
     onDiskHangs: (limit) => giveUpHangingDisk(device, limit),
     onCacheLost: () => handleLostCache(device),
     onExamination: () => resource.host.settings.onRecordChanged?.(resource.name),
+    onException: resource.scheduler.onException,
     onDirtyTimer: () => logLine(device, 'warning', 'md_sync_timer expired! Worker calls drbd_md_sync().'),
     share: (words) => resource.host.ports.sharedMemory?.allocate(minor, words),
     unshare: () => resource.host.ports.sharedMemory?.release(minor),

@@ -63,5 +63,5 @@ export function readAnswered(peerDevice: PeerDevice, reply: Reply, data: Uint8Ar
 
 export function answer(request: ReadRequest, error: ErrnoCode): void {
   request.error = error;
-  request.device.resource.host.ports.scheduler.soon(request);
+  request.device.resource.scheduler.soon(request);
 }

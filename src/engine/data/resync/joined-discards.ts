@@ -48,7 +48,7 @@ export class JoinedDiscards {
   constructor(private readonly run: TargetRun) {}
 
   add(backing: BackingDevice, { sector, sectors }: SectorRange, waiter: DiskWaiter): void {
-    const { scheduler } = this.run.peerDevice.resource.host.ports;
+    const { scheduler } = this.run.peerDevice.resource;
     const piece = { backing, sector, end: sector + sectors, since: scheduler.now(), waiters: [waiter] };
     const before = [...this.stretches].find((other) => other.end === sector);
     const behind = [...this.stretches].find((other) => other.sector === piece.end);
@@ -73,7 +73,7 @@ export class JoinedDiscards {
   }
   onTimer(): void {
     this.settle();
-    const { scheduler } = this.run.peerDevice.resource.host.ports;
+    const { scheduler } = this.run.peerDevice.resource;
     this.timer = this.stretches.size > 0 ? scheduler.after(LOOK, this) : undefined;
   }
 

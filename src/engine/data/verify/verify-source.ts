@@ -61,7 +61,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   }
   schedule(delay: number): void {
     this.timer?.cancel();
-    this.timer = this.peerDevice.resource.host.ports.scheduler.after(delay, this);
+    this.timer = this.peerDevice.resource.scheduler.after(delay, this);
   }
   /** Stops the verify; replies that are still in flight will be recognised and ignored. */
   cancel(): void {

@@ -66,7 +66,7 @@ export class AppFlush implements WaitingFlush, Task {
     this.isCompleted = true;
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);
-    resource.host.ports.scheduler.soon(this);
+    resource.scheduler.soon(this);
   }
   /** Runs as a task, and reports the result to the application. */
   run(): void {

@@ -159,7 +159,7 @@ function complete(request: WriteRequest, verdict: Verdict | 'restarts'): void {
 
 export function answer(request: WriteRequest, error: ErrnoCode): void {
   request.error = error;
-  request.device.resource.host.ports.scheduler.soon(request);
+  request.device.resource.scheduler.soon(request);
 }
 
 /** All peers are done with the write: updates the bitmap, releases its activity log extents and queues the peer ack. */

@@ -232,7 +232,7 @@ export function drainConnection(connection: Connection, done: () => void): void 
   releaseReads(resource, (reader) => reader.connection === connection);
   // Requests that wait for an overlapping one are cancelled: that may be a write which itself waits for this connection to end.
   for (const { device } of connection.peerDevices) wakeConflicts(device);
-  io.whenDiskIsIdle(resource.host.ports.scheduler, () => {
+  io.whenDiskIsIdle(resource.scheduler, () => {
     windUp(connection);
     done();
   });

@@ -27,7 +27,7 @@ import { watchRequests } from './request-timer';
 export function submit(request: WriteRequest): void {
   const { device } = request;
   const { resource } = device;
-  request.submittedAt = resource.host.ports.scheduler.now();
+  request.submittedAt = resource.scheduler.now();
   noteOverwritten(device, request);
   if (device.io.badRead && overlap(device.io.badRead, request)) device.io.setBadRead(undefined);
   appendToLog(resource, request);

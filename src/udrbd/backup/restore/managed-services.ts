@@ -10,8 +10,8 @@ import { type Subject } from '../subject';
 const PATIENCE = 300_000;
 
 async function becomes(what: string, condition: () => boolean | Promise<boolean>): Promise<void> {
-  for (const deadline = Date.now() + PATIENCE; !(await condition()); await pause(200))
-    if (Date.now() > deadline)
+  for (const deadline = performance.now() + PATIENCE; !(await condition()); await pause(200))
+    if (performance.now() > deadline)
       throw new SetupError(`${what} within ${PATIENCE / 60_000} minutes: see 'crm_mon -1'`);
 }
 

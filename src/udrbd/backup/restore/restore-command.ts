@@ -44,12 +44,12 @@ async function mustBeFree({ control, resource: { name }, devices, host, director
     throw new SetupError(
       `${name} may be in use on ${peerName(rival)}, which is Primary, too. Demote that first`,
     );
-  for (const deadline = Date.now() + OPENERS_LEAVE; ; await pause(100)) {
+  for (const deadline = performance.now() + OPENERS_LEAVE; ; await pause(100)) {
     const openers = (await control.openers()).filter((opener) =>
       devices.some(({ minor }) => minor === opener.minor),
     );
     if (openers.length === 0) return;
-    if (Date.now() > deadline)
+    if (performance.now() > deadline)
       throw new SetupError(
         `${name} is in use on ${host} by ${usersText(directory, openers)}. Stop that, or unmount`,
       );
