@@ -124,13 +124,19 @@ export class StoredVote {
   }
   private store(port: StoredVotes): void {
     const { owner, wanted } = this;
-    const timer = owner.resource.after(PATIENCE, () => this.enter('failing'));
+    // Stamps alone are not worth the node's vote.
+    const watch = (): TimerHandle =>
+      owner.resource.after(PATIENCE, () => {
+        if (this.isDeciding) this.enter('failing');
+        else if (!owner.unregistered) timer = watch();
+      });
+    let timer = watch();
     port.store(owner.resource.name, owner.vnr, wanted, (isStored) => {
       timer.cancel();
       if (isStored) this.durable = wanted;
       else owner.resource.after(RETRY, () => owner.unregistered || this.store(port));
       if (isStored && !sameVote(wanted, this.wanted)) this.store(port);
-      else this.enter(isStored ? 'stored' : 'failing');
+      else if (isStored || this.isDeciding) this.enter(isStored ? 'stored' : 'failing');
     });
   }
   private enter(stage: 'stored' | 'failing'): void {

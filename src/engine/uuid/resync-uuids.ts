@@ -23,6 +23,7 @@ import {
 } from './stored-uuids';
 import { uuidAt } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
+import { exchangesStamps } from '../facts/set-back';
 
 /**
  * Before the transaction that makes us SyncTarget: a new disk takes the source's bitmap UUID for us, so that an
@@ -133,7 +134,9 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const mayBeBasis = otherNodeSlots(device).some(
     ([node]) => node !== source.peerNodeId && hasBasis(device, node),
   );
-  if (!(mayBeBasis || device.peerDevices.some(mayHaveIt)) || device.peerDevices.some(namesIt)) return false;
+  // Any disk may be restored from a snapshot that has it.
+  const mayReturn = mayBeBasis || exchangesStamps(source) || device.peerDevices.some(mayHaveIt);
+  if (!mayReturn || device.peerDevices.some(namesIt)) return false;
   if (uuid === UUID_JUST_CREATED || reportsUuid(source, uuid)) return false;
   return hasNewerUuidThan(source, uuid) || precedesExposed(device, uuid);
 }

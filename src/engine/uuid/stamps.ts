@@ -7,9 +7,10 @@ import { exchangesStamps, stampAtPeer, stampFor } from '../facts/set-back';
 import { markDirty } from '../model/meta-data';
 import { type Device, type PeerDevice } from '../model/objects';
 import { sendStamp } from '../send/tell-stamp';
+import { type TimerHandle } from '../ports';
 
-/** Milliseconds between two writes of the superblock for stamps. */
-const INTERVAL = 1000;
+/** Milliseconds between two writes for stamps: of the superblock; of the vote, while the disk has them too. */
+const [INTERVAL, VOTE_INTERVAL] = [1000, 60_000];
 
 const witnessesOf = ({ peerDevices }: Device): PeerDevice[] =>
   peerDevices.filter((peer) => peer.now.repl > ReplicationState.Off && exchangesStamps(peer));
@@ -29,6 +30,7 @@ class Stamper {
   private isPausing = false;
   private isWritten = false;
   private hasNews = false;
+  private voteTimer: TimerHandle | undefined;
   /** By node id: what the peers have reported, which outlasts their connections. */
   private readonly heard = new Map<number, number>();
 
@@ -48,18 +50,25 @@ class Stamper {
     this.hasNews = true;
     if (!this.isPausing) this.store();
   }
-  /** Without a disk the vote keeps them: a node whose disk has failed still counts for quorum. */
+  /** The vote keeps them too: a node whose disk has failed, or is missing after a boot, still counts for quorum. */
   storeInVote(): void {
-    const { resource, vote } = this.device;
-    if (
-      !resource.usesQuorum ||
-      this.heard.entries().every(([node, stamp]) => stamp <= (vote.stamps[node] ?? 0))
-    )
-      return;
-    const length = Math.max(vote.stamps.length, ...this.heard.keys().map((node) => node + 1));
-    vote.setStamps(
-      Array.from({ length }, (_, node) => Math.max(vote.stamps[node] ?? 0, this.heard.get(node) ?? 0)),
-    );
+    const { resource, vote, now, backing } = this.device;
+    if (!resource.usesQuorum) return;
+    const onDisk = backing?.superblock.stamps?.map(({ seen }) => seen) ?? [];
+    const known = (node: number): number =>
+      now.disk >= DiskState.Inconsistent
+        ? (onDisk[node] ?? 0)
+        : Math.max(onDisk[node] ?? 0, vote.stamps[node] ?? 0, this.heard.get(node) ?? 0);
+    const stamps = Array.from({ length: NODE_SLOTS }, (_, node) => known(node));
+    if (stamps.some((stamp, node) => stamp !== (vote.stamps[node] ?? 0)))
+      vote.setStamps(stamps.slice(0, stamps.findLastIndex(Boolean) + 1));
+  }
+  private storeInVoteLater(): void {
+    const { device } = this;
+    this.voteTimer ??= device.resource.after(VOTE_INTERVAL, () => {
+      this.voteTimer = undefined;
+      if (!device.unregistered && !device.resource.downInProgress) this.storeInVote();
+    });
   }
 
   private store(): void {
@@ -79,6 +88,7 @@ class Stamper {
     const witnesses = witnessesOf(device);
     for (const peer of isWritten ? witnesses : []) countUp(peer);
     device.backing?.syncSuperblock(() => witnessesOf(device).forEach(sendStamp));
+    if (device.resource.usesQuorum) this.storeInVoteLater();
   }
 }
 const stamperOf = onePer((device: Device) => new Stamper(device));
@@ -109,11 +119,13 @@ export function followStamps(device: Device): void {
   const isNew = (peer: PeerDevice): boolean => stampFor(peer).given === 0;
   const witnesses = witnessesOf(device);
   witnesses.forEach(takeStamp);
-  const { now, vote, options } = device;
+  const { now, vote, options, resource, backing } = device;
   if (now.disk >= DiskState.Inconsistent) {
-    if (vote.stamps.length > 0) vote.setStamps([]);
+    // A disk that was replaced or restored has seen less, and the vote must not claim more.
+    if (vote.stamps.some((stamp, node) => stamp > (backing?.superblock.stamps?.[node]?.seen ?? 0)))
+      stamperOf(device).storeInVote();
     if (witnesses.some(isNew)) stamperOf(device).noteWritten();
-  } else if (!options.intentionalDiskless && (now.disk === DiskState.Failed || witnesses.length > 0))
+  } else if (!options.intentionalDiskless && !resource.downInProgress && !device.attaching)
     stamperOf(device).storeInVote();
 }
 

@@ -137,9 +137,25 @@ describe('a disk is set back with its vote, and the disk with the newest data', 
   test.each([
     ['is away', 'three-disks', 'snapshot a; power-off b; set-back a; kill c'],
     ['has failed', 'tiebreaker-io-error', 'snapshot a; set-back a,; refuse-writes b; up a'],
+    ['is detached while its node is alone', 'tiebreaker', 'snapshot a; power-off c; set-back a; detach b'],
+    [
+      'is missing after a boot',
+      'tiebreaker',
+      'snapshot a; wait, 70000 ms; power-off c,; set-back a,; power-off b; fail b; up b; up a',
+    ],
   ])('%s: no old data get quorum', (_, layout, steps) => {
     expect(findingOn(layout, 'promise data; stamps', steps)).toBeUndefined();
   });
+});
+
+test('a restored disk is resynced by a peer that has been a sync target since', () => {
+  const steps = 'snapshot b; power-off a; up a; set-back b; up b; expect b disk UpToDate';
+  expect(findingOn('tiebreaker-io-error', 'promise data; stamps', steps)).toBeUndefined();
+});
+
+test('a tiebreaker that cannot store stamps keeps its vote', () => {
+  const steps = 'fail-votes c; wait, 50000 ms; expect a connection c Connected; expect c quorum yes';
+  expect(findingOn('tiebreaker', 'promise data; stamps', steps)).toBeUndefined();
 });
 
 test('a blank disk does not wait for a UUID that its former disk never had', () => {
