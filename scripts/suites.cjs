@@ -65,6 +65,7 @@ const LONG_FILES = [
   'test/e2e/secrets-in-output.test.ts',
   'test/e2e/stacked-without-devices.test.ts',
   'test/e2e/stacked.test.ts',
+  'test/e2e/swapped-disks.test.ts',
   'test/e2e/testing-your-software.test.ts',
   'test/e2e/top.test.ts',
   'test/e2e/unfence.test.ts',

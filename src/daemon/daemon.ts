@@ -49,6 +49,8 @@ import { StackedDisks } from './disk/stacked-disks';
 import { HostVotes } from './votes/host-votes';
 import { compareCopies } from './scrub/compare-copies';
 import { rangeRefusal } from '../control/contract/request-ranges';
+import { HostDisks } from './disk/host-disks';
+import { stateFolderOf } from '../control/channel/last-known-disk';
 
 export interface DaemonSettings {
   readonly directory: string;
@@ -155,6 +157,7 @@ export class Daemon {
     const jobs: JobServer = new JobServer(parts, [backupJobs(parts), scrubJobs(parts, notes)]);
     const restarts: Restarts = new Restarts({ ...parts, control }, settings.restart);
     await restarts.begin();
+    if (!settings.restart.isTrial) void parts.knownDisks.rememberAll(host.minors.values());
     void new LostFiles(ports.files, () => host.minors.values(), ask, log).watch();
     if (settings.nbdAddress) exports.listenTcp(settings.nbdAddress);
     return new Daemon(settings, queue, host, exports, control, blockDevices, removeParameter, restarts, jobs);
@@ -226,12 +229,15 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
   const lab = LabFailures.of(directory, queue);
   const layers = new DiskLayers(settings, queue, exports, lab, () => host);
   const votes = new HostVotes(settings.votesDirectory, () => host, queue, log);
+  const knownDisks = new HostDisks(`${stateFolderOf(directory)}/disks`, () => host);
   const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
-    votes.attend(request, respond, (answer) =>
-      handle(host, queue, blockDevices, request, (reply) => {
-        records()?.updateSoon(resourceOf(host, request));
-        answer(reply);
-      }),
+    votes.attend(request, respond, (toVotes) =>
+      knownDisks.attend(request, toVotes, (answer) =>
+        handle(host, queue, blockDevices, request, (reply) => {
+          records()?.updateSoon(resourceOf(host, request));
+          answer(reply);
+        }),
+      ),
     );
   const namespaces = new PathNamespaces(() => host, ask);
   const disks = new KeptDisks(supervisor);
@@ -257,6 +263,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       ...ports,
       network,
       votes,
+      knownDisks,
       sharedMemory: settings.restart.wait > 0 ? new SharedBitmaps(supervisor, log) : undefined,
     },
     {
@@ -283,7 +290,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
   const parts = { directory, host, queue, log, exports, blockDevices, supervisor, disks, namespaces };
   const notes: ScrubNotes = new ScrubNotes(parts);
   compareCopies(parts);
-  return { longTurns, lab, ports, ask, notes, parts: { ...parts, votes, resourceBelow } };
+  return { longTurns, lab, ports, ask, notes, parts: { ...parts, votes, knownDisks, resourceBelow } };
 }
 
 /** What lies between the engine and the machine's disks. */

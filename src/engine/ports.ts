@@ -10,6 +10,7 @@
 
 import { type SocketAddress } from '../control/contract/snapshot';
 import { type Membership } from '../control/contract/membership';
+import { type DiskLabel } from '../metadata/disk-label';
 
 /** 0 is success; anything else is a positive errno of `Errno`. */
 export type ErrnoCode = number;
@@ -320,7 +321,16 @@ export interface StoredVotes {
   store(resource: string, volume: number, vote: Vote, done: (isStored: boolean) => void): void;
 }
 
+/** What the host remembers of the disks that it has attached. */
+export interface KnownDisks {
+  /** The label on the disk that this volume had last. Undefined for a new volume, as after a rename or a clone. */
+  labelOf(resource: string, volume: number): DiskLabel | undefined;
+  /** What an administrator does to give the volume the disk of another one. */
+  howToAdopt(resource: string, volume: number): string;
+}
+
 export interface EnginePorts {
+  readonly knownDisks?: KnownDisks | undefined;
   readonly votes?: StoredVotes | undefined;
   readonly sharedMemory?: SharedMemory | undefined;
   readonly scheduler: Scheduler;

@@ -2,6 +2,7 @@
  * The superblock of DRBD 9 (metadata.md 2.1). peers[] is indexed by node id, not by bitmap slot.
  */
 import { type ChangeMarker, decodeChangeMarker, encodeChangeMarker } from './change-marker';
+import { decodeLabel, type DiskLabel, encodeLabel } from './disk-label';
 import { type CopyRecord, decodeCopyRecord, encodeCopyRecord } from './copy-record';
 import { decodeFields, encodeFields, type RecordOf, viewOf } from './field-table';
 import { decodeLostSectors, encodeLostSectors, type LostRange } from './lost-sectors';
@@ -61,6 +62,7 @@ export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & {
   changeMarker?: ChangeMarker | undefined;
   stamps?: readonly Stamp[];
   copyRecord?: CopyRecord | undefined;
+  label?: DiskLabel;
 };
 
 const { peers: PEERS, historyUuids: HISTORY, ...HEAD } = SUPERBLOCK_09;
@@ -93,6 +95,7 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
   const changeMarker = decodeChangeMarker(bytes);
   const stamps = decodeStamps(bytes);
   const copyRecord = decodeCopyRecord(bytes);
+  const label = decodeLabel(bytes);
   return {
     ...decodeFields(HEAD, bytes),
     peers,
@@ -102,6 +105,7 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
     ...(changeMarker && { changeMarker }),
     ...(stamps && { stamps }),
     ...(copyRecord && { copyRecord }),
+    ...(label && { label }),
   };
 }
 
@@ -123,6 +127,7 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
     at += 8;
   }
   if (sb.copyRecord) encodeCopyRecord(sb.copyRecord, bytes);
+  if (sb.label) encodeLabel(sb.label, bytes);
   if (sb.stamps) encodeStamps(sb.stamps, bytes);
   if (sb.changeMarker) encodeChangeMarker(sb.changeMarker, bytes);
   if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);

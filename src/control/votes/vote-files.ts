@@ -46,8 +46,9 @@ function stemOf(resource: string): string {
   const { createHash }: typeof import('node:crypto') = require('node:crypto');
   return `${readable}+${createHash('sha256').update(resource).digest('hex').slice(0, 32)}.`;
 }
+export const volumeFileStem = (resource: string, volume: number): string => `${stemOf(resource)}${volume}`;
 export const voteFileName = (resource: string, volume: number): string =>
-  `${stemOf(resource)}${volume}${VOTE_SUFFIX}`;
+  volumeFileStem(resource, volume) + VOTE_SUFFIX;
 
 /** The lowest bit is a flag in both. */
 export const isVoteFor = (vote: Vote, uuid: bigint): boolean => (vote.uuid | 1n) === (uuid | 1n);

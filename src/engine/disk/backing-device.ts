@@ -20,6 +20,7 @@ import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
 import { loadBitmap, recoverBitmap, type Recovery } from './load-bitmap';
 import { type MetaDataTarget } from './meta-data-writer';
 import { SuperblockWriter } from './superblock-writer';
+import { type DiskLabel } from '../../metadata/disk-label';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
@@ -71,6 +72,8 @@ export class BackingDevice implements MetaDataTarget {
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
   sizeToPersist: number | undefined;
   onWrite: (() => void) | undefined;
+  /** The label that the disk had before this attach. */
+  formerLabel: DiskLabel | undefined;
   /** Most of its blocks are still right, so resyncs compare checksums. */
   wasSetBack = false;
   /** Empty until `loadBitmap`. */

@@ -35,6 +35,7 @@ export class NodeDisk implements MetadataPlace {
   listener: DiskMedium['listener'];
   /** Sizes that it had before, the last one first: there tools look for meta-data that did not follow. */
   private formerSizes: number[] = [];
+  private mishap: 'mixed-up' | 'shortened' | undefined;
 
   constructor(
     private readonly node: Node,
@@ -53,6 +54,7 @@ export class NodeDisk implements MetadataPlace {
     const { machine, cluster } = this.node;
     this.medium = machine.addDisk(this.path, size, cluster.garbage ? cluster.garbage.u32() | 1 : 0);
     this.medium.listener = (offset, length) => this.listener?.(offset, length);
+    this.mishap = undefined;
     [this.faults, this.lastRead, this.formerSizes] = [machine.faults(this.path), undefined, []];
     this.stored = new StoredMetaData(this.medium, () => this.sizeOfMetadata);
     createMetadata(this, this.maxPeers);
@@ -70,10 +72,44 @@ export class NodeDisk implements MetadataPlace {
 
   get fails(): boolean {
     const { readError, writeError, flushError } = this.faults;
-    return readError + writeError + flushError > 0 || this.medium.hanging !== undefined;
+    return (
+      readError + writeError + flushError > 0 ||
+      this.medium.hanging !== undefined ||
+      this.mishap !== undefined
+    );
+  }
+
+  /** Until `mend`, its path leads to a clone that has been another resource's: the same UUIDs, and other data. */
+  mixUp(): boolean {
+    const { medium, superblock, node, path } = this;
+    if ('defect' in superblock || this.formerSizes.length > 0) return false;
+    const clone = node.machine.addDisk(path, medium.size);
+    const { superblockByte } = layoutFor(medium.size, this.index, superblock);
+    clone.writeNow(0, medium.readNow(0, medium.size).fill(0x5a, 0, superblock.effectiveSize * 512));
+    clone.writeNow(
+      superblockByte,
+      encodeSuperblock09({ ...superblock, label: { resource: 'clone', volume: 0 } }),
+    );
+    applyActivityLog({ medium: clone, index: this.index });
+    this.mishap = 'mixed-up';
+    return true;
+  }
+
+  /** The daemon fails all I/O to such a file, and its meta-data are gone. So `mend` has to replace it. */
+  shorten(): boolean {
+    Object.assign(this.faults, { readError: 1, writeError: 1, flushError: 1, losesCache: true });
+    const { medium } = this;
+    medium.zeroNow(medium.size / 2, medium.size / 2);
+    createMetadata(this, this.maxPeers);
+    this.mishap = 'shortened';
+    return true;
   }
 
   mend(): void {
+    const { node, path, medium, faults } = this;
+    if (this.mishap === 'shortened') return void (node.machine.holdsOpen(path) || this.replace());
+    if (this.mishap === 'mixed-up') node.machine.putDisk(path, { medium, faults });
+    this.mishap = undefined;
     Object.assign(this.faults, healthyDisk());
     this.medium.stopHanging();
   }

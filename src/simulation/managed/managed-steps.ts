@@ -23,6 +23,7 @@ import { crash, reload } from './restart';
 import { memberSteps } from './member-steps';
 import { migrationSteps } from './migration-steps';
 import { snapshotSteps } from './snapshot-steps';
+import { mishapSteps } from './disk-mishaps';
 
 /** The application is stopped first. What a refusal leaves half done is adjusted. */
 function down(node: ManagedNode): void {
@@ -122,6 +123,7 @@ export const managedSteps: Steps<ManagedCluster> = {
   ...memberSteps,
   ...migrationSteps,
   ...snapshotSteps,
+  ...mishapSteps,
   ...onHost<ManagedCluster>({
     reload: ifIdle(reload),
     crash,

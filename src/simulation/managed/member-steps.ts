@@ -20,6 +20,11 @@ export function isDispensable(node: ManagedNode): boolean {
   return nodesWithDisks.some((other) => other !== node && stays(other) && hasAll(other));
 }
 
+/** At once, while it runs: it may just have answered a flush that another node has yet to complete. */
+export const canDestroyDisk = (node: ManagedNode): boolean =>
+  isDispensable(node) &&
+  node.cluster.nodes.every((other) => other === node || !other.application.hasRequestsInEngine);
+
 function giveBlankDisks(node: ManagedNode): void {
   for (const disk of node.disks) disk.replace();
   node.needsFullSync = true;

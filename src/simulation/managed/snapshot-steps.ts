@@ -3,7 +3,7 @@ import { areOutdated, stampsGivenBy } from '../checker/stored-stamps';
 import { onHost, type Steps } from '../history/steps';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
-import { isDispensable } from './member-steps';
+import { canDestroyDisk, isDispensable } from './member-steps';
 
 interface Snapshot {
   readonly node: ManagedNode;
@@ -38,7 +38,7 @@ export function canSetBack(node: ManagedNode): boolean {
   const taken = snapshots.get(node.cluster);
   if (taken?.node !== node || taken.isUsed) return false;
   const hasGrown = node.disks.some(({ medium }, volume) => medium.size !== taken.disks[volume]?.length);
-  return !hasGrown && isWitnessed(taken) && isDispensable(node);
+  return !hasGrown && isWitnessed(taken) && !node.hasBadDisk && canDestroyDisk(node);
 }
 
 /** Powers the node off first. */

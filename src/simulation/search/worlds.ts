@@ -6,6 +6,7 @@ import { canReinstall, canSwapDisk } from '../managed/member-steps';
 import { canBeSecondPrimary, canSwitchTo, canTakeOver } from '../managed/migration-steps';
 import { type RandomStream } from '../world/random-stream';
 import { canSetBack } from '../managed/snapshot-steps';
+import { canDamage, canMixUp, canShorten } from '../managed/disk-mishaps';
 
 export interface World {
   /** Steps that come in between, and do not count as operations. */
@@ -48,12 +49,26 @@ function drawTarget(nodes: readonly ManagedNode[], random: RandomStream): string
   return random.pick(diskless.length > 0 && random.chance(0.7) ? diskless : nodes).letter;
 }
 
+/** The new host comes up first, and then the others are adjusted one after the other, in any order. */
+function addHost({ nodes, files }: ManagedCluster, random: RandomStream): string[] {
+  const spare = nodes.find((node) => files.edited(node, 'join-disk') !== undefined);
+  if (spare === undefined || random.chance(0.6)) return [];
+  const members = nodes.filter((node) => !files.isSpare(node));
+  const order = members
+    .map((node) => ({ node, turn: random.fraction() + (node.isPrimary ? 0.5 : 0) }))
+    .sort((one, two) => one.turn - two.turn);
+  return [
+    `join-disk ${spare.letter}`,
+    ...[spare, ...order.map(({ node }) => node)].map(({ letter }) => `apply ${letter}`),
+  ];
+}
+
 /** A guest that writes at once would hide an old UUID behind a new one, so it is often idle. */
 function migration({ nodes }: ManagedCluster, random: RandomStream): string[] {
   const source = nodes.find(({ isPrimary }) => isPrimary);
   if (source === undefined) return [];
   const target = drawTarget(source.peers, random);
-  const pause = random.chance(0.7) ? ['idle'] : [];
+  const pause = random.chance(0.7) ? ['wait', 'idle'] : [];
   return [`second-primary ${target}`, ...pause, `hand-over ${target}`, `end-migration ${source.letter}`];
 }
 
@@ -84,7 +99,12 @@ function lastLink({ nodes }: ManagedCluster, random: RandomStream): string[] {
 }
 
 export const WORLDS: Readonly<Record<string, World>> = {
-  members: { verbs: [...EDITS, 'join-disk', 'toggle'], faults: ['unplug', 'isolate'], settings: withSpares },
+  members: {
+    verbs: [...EDITS, 'join-disk', 'toggle'],
+    task: addHost,
+    faults: ['unplug', 'isolate'],
+    settings: withSpares,
+  },
   migration: {
     verbs: ['second-primary', 'hand-over'],
     task: migration,
@@ -113,6 +133,7 @@ export const WORLDS: Readonly<Record<string, World>> = {
     faults: ['power-off'],
     settings: () => [],
   },
+  mishaps: { verbs: ['mix-up', 'shorten', 'damage', 'switch-over'], settings: () => [] },
   moves: {
     verbs: ['switch-over', 'stall'],
     settings: (layout, random) =>
@@ -131,6 +152,9 @@ const IS_POSSIBLE: Readonly<Record<string, (node: ManagedNode) => boolean>> = {
   'swap-disk': canSwapDisk,
   reinstall: canReinstall,
   'set-back': canSetBack,
+  'mix-up': canMixUp,
+  shorten: canShorten,
+  damage: canDamage,
   detach: (node) => node.isIdle && node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer)),
 };
 

@@ -32,6 +32,10 @@ export class DiskMedium {
   hanging: (() => void)[] | undefined;
   /** It hangs because its file system is full. */
   isOutOfRoom = false;
+  /** The first bytes of blocks of 4 KiB that cannot be read until they are written. */
+  readonly unreadable = new Set<number>();
+  /** While it is false, those blocks can be read after all. */
+  isDecayed = (): boolean => true;
   /** Operations that have ended. */
   operations = 0;
   cacheLosses = 0;
@@ -65,6 +69,8 @@ export class DiskMedium {
   write(offset: number, length: number, bytes: Uint8Array | undefined, stable: boolean): void {
     this.version++;
     this.listener?.(offset, length);
+    for (const at of this.unreadable)
+      if (at >= offset && at + 4096 <= offset + length) this.unreadable.delete(at);
     const kept = bytes?.slice();
     put(this.visible, offset, length, kept);
     if (stable && this.cache.length === 0) put(this.stable, offset, length, kept);

@@ -224,6 +224,8 @@ export class SimulatedDisk implements Disk {
   }
 
   private isDamaged({ offset, length }: DiskOperation): boolean {
+    const { unreadable, isDecayed } = this.medium;
+    if (unreadable.values().some((at) => at < offset + length && at + 4096 > offset)) return isDecayed();
     const fill = this.faults.damagedFill;
     if (fill === undefined) return false;
     const from = offset - (offset % 4096);

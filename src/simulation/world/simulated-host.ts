@@ -10,6 +10,7 @@ import { type DiskFaults, type DiskSlot, healthyDisk, SimulatedDisks } from './s
 import { HostNetwork } from './simulated-network';
 import { type World } from './world';
 import { HostVotes } from './host-votes';
+import { labelFor } from '../../metadata/disk-label';
 
 /** What happens to a host that stops: the process only, or the whole machine with what its disks' caches held. */
 export type StopKind = 'process-killed' | 'power-lost';
@@ -49,6 +50,10 @@ export class SimulatedHost {
     const medium = new DiskMedium(path, size, blockSize, garbage);
     this.slots.set(path, { medium, faults: healthyDisk() });
     return medium;
+  }
+  /** From now on the path leads to this disk. */
+  putDisk(path: string, slot: DiskSlot): void {
+    this.slots.set(path, slot);
   }
   medium(path: string): DiskMedium {
     return this.slot(path).medium;
@@ -103,6 +108,7 @@ export class SimulatedHost {
       helpers: scriptedHelpers(life, world, (call) => this.helperScript(call)),
       log: this.log,
       votes: this.votes.portFor(life),
+      knownDisks: { labelOf: labelFor, howToAdopt: () => '' },
     };
   }
   /** One input of this host's engine: the only way in from outside of the world. */

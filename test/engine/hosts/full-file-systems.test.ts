@@ -1,11 +1,12 @@
 // A write to a thin disk waits while its file system is full. Only a Primary gives up its disk, for a peer that takes writes.
 import { DiskState } from '../../../src/control/contract/states';
 import { QuorumCluster } from './quorum-cluster';
+import { DISK, type TestHost } from './two-hosts';
 
-const mediumOf = (host) => host.machine.medium(host.engine.minors.get(0).backing.dataDisk.path);
-const runFull = (host) => Object.assign(mediumOf(host), { hanging: [], isOutOfRoom: true });
+const mediumOf = (host: TestHost) => host.machine.medium(DISK);
+const runFull = (host: TestHost) => Object.assign(mediumOf(host), { hanging: [], isOutOfRoom: true });
 
-function writing(net) {
+function writing(net: object) {
   const cluster = new QuorumCluster({ disks: 3, net });
   const [a] = cluster.named;
   a.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': 60 }, setDefaults: false });
@@ -26,7 +27,7 @@ test.each([
   // The Primary is the last to notice the room.
   for (const medium of media.slice(0, 2)) medium.stopHanging();
   cluster.world.run(4000);
-  media[2].stopHanging();
+  mediumOf(a).stopHanging();
   cluster.expectDone(pending);
   expect(a.log.join('\n')).not.toMatch(/-> Failed/);
   cluster.expectHealthy(2);

@@ -11,7 +11,7 @@ import { applyActivityLog, createMetadata, diskSizeFor } from '../../../src/simu
 import { World } from '../../../src/simulation/world/world';
 
 export const DATA_SECTORS = 32768;
-const DISK = '/dev/sda';
+export const DISK = '/dev/sda';
 const NAMES = ['alpha', 'bravo', 'charlie', 'delta', 'echo', 'foxtrot'];
 
 /** Each host has one in another network, for a second path. */

@@ -22,6 +22,7 @@ import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
 import { giveUpHangingDisk, handleDiskError, handleLostCache, patienceWithDisk } from './disk-errors';
 import { stampingWrites } from '../../uuid/stamps';
+import { claimDisk } from './own-disk';
 
 export type AttachOrder = Attach & { readonly recovery?: Recovery };
 
@@ -57,8 +58,8 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
   device.io.diskWatch = openBacking(resource.host.ports.disks, owner, where, {
     onBackingOpened: (backing) => {
       // The minor may have been deleted while a slow disk was being opened.
-      if (device.unregistered)
-        return backing.close(() => waiter.onAttachFailed({ code: ErrorCode.MinorInvalid }));
+      const failure = device.unregistered ? { code: ErrorCode.MinorInvalid } : claimDisk(device, backing);
+      if (failure !== undefined) return backing.close(() => waiter.onAttachFailed(failure));
       if (!options.alUpdates) backing.activityLog.disableUpdates();
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
