@@ -72,6 +72,8 @@ export interface DaemonSettings {
   /** Directory of what tests of DRBD look into (debug-files.ts); undefined: none. */
   readonly debugDirectory?: string | undefined;
   readonly votesDirectory: string;
+  /** `UDRBD_ENCRYPT=no`. */
+  readonly trustsNetwork: boolean;
   readonly supervisor: SupervisorLink;
   /** Lock and socket of the worker before this one. */
   readonly control: KeptControl | undefined;
@@ -264,6 +266,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       network,
       votes,
       knownDisks,
+      encryptedPeers: votes.encryptedPeers,
       sharedMemory: settings.restart.wait > 0 ? new SharedBitmaps(supervisor, log) : undefined,
     },
     {
@@ -271,6 +274,7 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       exportListener: exports,
       onViolation: 'isolate',
       usesStamps: true,
+      trustsNetwork: settings.trustsNetwork,
       onMetaDataMoved: (minor, disk) => {
         rememberMovedMetaData(directory, log)(minor, disk);
         records()?.updateSoon(nameOf(minor));

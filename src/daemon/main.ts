@@ -8,6 +8,7 @@ import { ControlError } from '../control/channel/control-error';
 import { ANOTHER_SERVES, daemonCommand, STARTS_ONLY } from '../control/channel/start-daemon';
 import { isSuccess } from '../control/contract/codes';
 import { errorMessage } from '../control/program/system-error';
+import { readIsTrusted } from './network/peer-encryption';
 import { votesFolderOf } from '../control/votes/vote-files';
 import {
   ensureRunDirectory,
@@ -153,6 +154,7 @@ async function serve(options: Options): Promise<void> {
     nbdAddress: readNetworkSettings(env),
     resyncLimit: readResyncLimit(env.UDRBD_MAX_PARALLEL_RESYNCS),
     votesDirectory: votesFolderOf(env),
+    trustsNetwork: readIsTrusted(env),
     faultDirectory: env.UDRBD_MODULE_PARAMETERS,
     debugDirectory: env.UDRBD_DEBUG_DIRECTORY,
     restart: { wait, inheritance, isTrial, startedByCommand, options: flags, environment },

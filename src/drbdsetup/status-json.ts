@@ -120,7 +120,9 @@ function connectionBlock(
       members(6, [
         bool('congested', statistics?.congested ?? true),
         text('peer-role', roleName(info.role)),
-        ...(is922 ? [] : [bool('tls', connection.options.tls === true)]),
+        ...(is922
+          ? []
+          : [bool('tls', connection.options.tls === true || connection.encryption === 'shared-secret')]),
         ...(statistics?.apInFlight === undefined
           ? []
           : [

@@ -142,7 +142,7 @@ function connectionLines(connection: ConnectionSnapshot, context: Context): void
   }
   if (verbose || connected) {
     text.unit(6, ` role:${painter.role(info.role, 'peer', roleName(info.role))}`);
-    const tls = connection.options.tls === true;
+    const tls = connection.options.tls === true || connection.encryption === 'shared-secret';
     if (options.dialect !== '9.22' && (verbose || tls)) text.unit(6, ` tls:${yesNo(tls)}`);
   }
   if (verbose || statistics?.congested === true) {

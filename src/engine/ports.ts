@@ -191,6 +191,8 @@ export interface ByteStream {
   write(bytes: Uint8Array): void;
   /** As `write`, but the caller leaves `bytes` unchanged until the inputs that are under way are handled. */
   writeShared(bytes: Uint8Array): void;
+  /** Hands what was written to the network now. Afterwards shared bytes are the caller's again. */
+  flush?(): void;
   /** Stops `onBytes` until `resumeReading`; what the network holds then pushes back on the peer. */
   pauseReading(): void;
   resumeReading(): void;
@@ -223,21 +225,28 @@ export interface ConnectAttempt {
 export interface Retained {
   release(): void;
 }
-/** The TLS settings of a stream. Authorities, certificate and key are names of PEM files. */
-export interface Encryption {
-  readonly isServer: boolean;
-  /** The certificate of the peer has to name it; empty: any name will do. */
-  readonly peerName: string;
+/** Names of PEM files. */
+export interface KeyFiles {
   readonly authorities: string;
   readonly certificate: string;
   readonly privateKey: string;
+}
+/** The TLS settings of a stream. */
+export type Encryption = {
+  readonly isServer: boolean;
   /** Milliseconds that the handshake may take. */
   readonly timeout: number;
-}
+} &
+  /** The certificate of the peer has to name `peerName`; empty: any name will do. */
+  (
+    | (KeyFiles & { readonly peerName: string })
+    /** A key is derived from both. Each stream has a `purpose` of its own, so that none can be connected to another. */
+    | { readonly secret: string; readonly purpose: string }
+  );
 export interface EncryptionWaiter {
   onEncrypted(stream: ByteStream): void;
-  /** The stream is gone. `lasting`: another try would end the same way. */
-  onNotEncrypted(reason: string, lasting: boolean): void;
+  /** The stream is gone. */
+  onNotEncrypted(reason: string, isWrongSecret: boolean): void;
 }
 export interface Network {
   /** One listener per local endpoint is kept open and shared by all paths with that local endpoint. */
@@ -245,7 +254,7 @@ export interface Network {
   /** `bytes`, a view of what a stream gave, stay as they are until `release`. Undefined: they have to be copied. */
   retain?(bytes: Uint8Array): Retained | undefined;
   /** Why encryption with these files is not possible. */
-  whyNotEncrypted?(files: Pick<Encryption, 'authorities' | 'certificate' | 'privateKey'>): string | undefined;
+  whyNotEncrypted?(files: KeyFiles): string | undefined;
   /** Runs the TLS handshake. `early`: its bytes that have already arrived. Absent if this port has no encryption. */
   encrypt?(
     stream: ByteStream,
@@ -329,8 +338,16 @@ export interface KnownDisks {
   howToAdopt(resource: string, volume: number): string;
 }
 
+/** Which peers have encrypted with the shared secret. The record outlasts a restart. */
+export interface EncryptedPeers {
+  /** `done` is an input of its own. */
+  recall(resource: string, nodeId: number, done: (hasEncrypted: boolean) => void): void;
+  remember(resource: string, nodeId: number): void;
+}
+
 export interface EnginePorts {
   readonly knownDisks?: KnownDisks | undefined;
+  readonly encryptedPeers?: EncryptedPeers | undefined;
   readonly votes?: StoredVotes | undefined;
   readonly sharedMemory?: SharedMemory | undefined;
   readonly scheduler: Scheduler;

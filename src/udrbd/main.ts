@@ -14,6 +14,7 @@ import { nodeCommand } from './apply/node-command';
 import { backupCommand } from './backup/backup-command';
 import { restoreCommand } from './backup/restore/restore-command';
 import { scratchCommand } from './backup/scratch-process';
+import { clearTextCommand } from './clear-text-command';
 import { completeCommand } from './completion';
 import { initCommand } from './init/init-command';
 import { joinCommand } from './join/join-command';
@@ -58,6 +59,7 @@ function describe(): Command {
   for (const command of [initCommand(), applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
     program.addCommand(withUsualModes(command));
   program.addCommand(backupCommand()).addCommand(restoreCommand()).addCommand(scrubCommand());
+  program.addCommand(clearTextCommand());
   program
     .addCommand(withUsualModes(nodeCommand()), { hidden: true })
     .addCommand(scratchCommand(), { hidden: true });

@@ -80,6 +80,7 @@ export const CONNECTION_FEATURES = layout(
   f(8, 'u32', 'protocolMax'),
   f(12, 'i32', 'senderNodeId'),
   f(16, 'i32', 'receiverNodeId'),
+  f(56, 'u64', 'encryption'),
   f(64, 'u64', 'extensions'),
 );
 /** udrbd's own. Each voter set follows as two words: its version, then its disks in the upper half and its diskless nodes in the lower. */

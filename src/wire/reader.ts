@@ -124,6 +124,14 @@ export class PacketReader {
     this.adopt(bytes);
   }
 
+  /** Takes out the bytes that follow the last packet, as a copy. */
+  takeBacklog(): Uint8Array {
+    const { unread } = this;
+    this.gather(unread);
+    this.take(unread);
+    return new Uint8Array(this.view.buffer);
+  }
+
   /** What was agreed; before that the reader takes any header and the longest packets. */
   setContext(context: WireContext): void {
     this.context = context;

@@ -128,8 +128,7 @@ class Wire implements ByteStream {
         { ...keys, isServer, peerName: 'alpha', timeout: 20_000 },
         {
           onEncrypted: resolve,
-          onNotEncrypted: (reason, lasting) =>
-            resolve(lasting || reason === 'no answer in time' ? reason : 'retry'),
+          onNotEncrypted: (reason) => resolve(reason === 'the peer closed the connection' ? 'retry' : reason),
         },
       ),
     );

@@ -134,13 +134,17 @@ function revokingAlpha(): readonly string[] {
 }
 
 withOpenssl.each([
-  ['a revoked certificate', revokingAlpha, /certificate is refused: CERT_REVOKED/],
+  ['a revoked certificate', revokingAlpha, /certificate is refused: certificate revoked/],
   [
     'a certificate of another authority',
     () => flags('theirs', 'both'),
-    /certificate is refused: (SELF_SIGNED|UNABLE_TO)/,
+    /certificate is refused: (self-signed|unable to|certificate signature)/,
   ],
-  ['a certificate for another host', () => flags('ours', 'other'), /does not match certificate's altnames/],
+  [
+    'a certificate for another host',
+    () => flags('ours', 'other'),
+    /certificate is refused: hostname mismatch/,
+  ],
   ['no TLS', () => ['--tls=no'], /TLS handshake failed|sock was/],
 ])('a peer with %s does not get in', async (_, options, said) => {
   await reconnectWith(...options());

@@ -191,6 +191,7 @@ test('the agreed context holds for what next() has not looked at, within one chu
     protocolMax: 124,
     senderNodeId: 0,
     receiverNodeId: 1,
+    encryption: 0n,
     extensions: 0n,
   } as const;
   const before = { protocol: 0, features: 0 };

@@ -8,6 +8,8 @@ import { type Hex64 } from './snapshot';
 export const connectionRefusals = {
   'cannot-listen': { text: 'text' },
   tls: { text: 'text' },
+  /** The peer has encrypted before, and now cannot. */
+  'clear-text': { resource: 'text', nodeId: 'number' },
   'protocol-version': { text: 'text' },
   /** The peer is DRBD 8.4, which cannot do what the resource needs. */
   drbd84: { text: 'text', remedy: 'text' },

@@ -2,6 +2,7 @@
  * JSON Schemas of the messages, checked by ajv on both sides. They fix the shapes; ranges and existence are the
  * engine's business, as they are the kernel's. Option objects come from the catalogue.
  */
+import { LINK_ENCRYPTIONS } from './snapshot';
 import { optionsInContext, type OptionContext, type OptionSpec } from '../../options/catalogue';
 import { connectionRefusals, deviceRefusals, type RefusalTable } from './refusals';
 
@@ -263,6 +264,7 @@ const snapshotDefinitions: Readonly<Record<string, Schema>> = {
     name: text,
     options: ref('netOptions'),
     info: ref('connectionInfo'),
+    'encryption?': { enum: LINK_ENCRYPTIONS },
     'statistics?': ref('connectionStatistics'),
     paths: list(object({ local: ref('socketAddress'), remote: ref('socketAddress'), established: flag })),
     peerDevices: list(ref('peerDeviceSnapshot')),

@@ -158,6 +158,10 @@ export interface DiskSnapshot {
   readonly metaIndex: number;
   readonly options: DiskOptions;
 }
+export const LINK_ENCRYPTIONS = ['shared-secret', 'certificates', 'proxies'] as const;
+/** `proxies`: the nodes speak clear text to their proxies, which encrypt the link between them. */
+export type LinkEncryption = (typeof LINK_ENCRYPTIONS)[number];
+
 export interface ConnectionSnapshot {
   readonly peerNodeId: number;
   /** `_name`; may be empty. */
@@ -165,6 +169,8 @@ export interface ConnectionSnapshot {
   /** `transport` exactly as configured: empty if it was not given (drbdsetup.md 5.3). */
   readonly options: NetOptions;
   readonly info: ConnectionInfo;
+  /** Absent if it is not connected, or in clear text. */
+  readonly encryption?: LinkEncryption;
   readonly statistics?: ConnectionStatistics;
   readonly paths: readonly PathSnapshot[];
   /** One per device of the resource, in the order of the devices. */

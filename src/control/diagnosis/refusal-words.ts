@@ -31,7 +31,13 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
     case 'tls':
       return {
         words: `the hosts do not agree on encryption (${refusal.text})`,
-        first: `check the option tls and the certificates on ${host} and ${peer}`,
+        first: `check the option tls, the certificates and the clocks on ${host} and ${peer}`,
+      };
+    case 'clear-text':
+      return {
+        title: `${peer} no longer encrypts`,
+        words: `${peer} has encrypted before and now offers only clear text, so it has no shared-secret, runs a kernel module or udrbd 0.2, or is not ${peer}`,
+        first: `if you have changed ${peer} that way, run 'udrbd allow-clear-text ${refusal.resource} ${refusal.nodeId}' on ${host}`,
       };
     case 'protocol-version':
       return {
@@ -89,6 +95,7 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
 type SetupKind =
   | 'cannot-listen'
   | 'tls'
+  | 'clear-text'
   | 'protocol-version'
   | 'drbd84'
   | 'peer-node-id'

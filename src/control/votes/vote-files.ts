@@ -40,7 +40,7 @@ export const votesFolderOf = (env: Environment): string =>
     : path.join(stateFolderOf(runDirectoryPath(env)), 'votes');
 
 /** A resource's name may be any text, and longer than a file's. The digest tells apart those that are shortened alike. */
-function stemOf(resource: string): string {
+export function stemOf(resource: string): string {
   const readable = resource.replace(/[^\w-]/g, '_').slice(0, 64);
   if (readable === resource) return `${resource}.`;
   const { createHash }: typeof import('node:crypto') = require('node:crypto');

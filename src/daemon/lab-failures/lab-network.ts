@@ -8,6 +8,7 @@ import {
   type Endpoint,
   Errno,
   type IncomingWaiter,
+  type KeyFiles,
   type Listener,
   type Network,
   type Retained,
@@ -122,7 +123,7 @@ export class LabNetwork implements Network {
   retain(bytes: Uint8Array): Retained | undefined {
     return this.inner.retain?.(bytes);
   }
-  whyNotEncrypted(files: Pick<Encryption, 'authorities' | 'certificate' | 'privateKey'>): string | undefined {
+  whyNotEncrypted(files: KeyFiles): string | undefined {
     return this.inner.whyNotEncrypted?.(files);
   }
   encrypt(

@@ -100,6 +100,9 @@ export class LabStream implements ByteStream, LinkUser {
     else this.hold(bytes);
     this.noteLevel();
   }
+  flush(): void {
+    this.inner.flush?.();
+  }
   private noteLevel(): void {
     if (this.queuedBytes > LOW_MARK) this.aboveLowMark = true;
   }

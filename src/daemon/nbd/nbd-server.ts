@@ -13,7 +13,7 @@ import { roomAfter } from '../process/descriptor-limit';
 import { type InputQueue } from '../network/input-queue';
 import { slabPool } from '../network/receive-memory';
 import { TcpStream } from '../network/tcp-stream';
-import { TlsStream } from '../network/tls-stream';
+import { TlsClientStream } from './tls-client-stream';
 import { identityOf } from './client-identity';
 import { type DeviceDirectory } from './device-directory';
 import { type ClientStream, type KeptConnection, NbdConnection } from './nbd-connection';
@@ -88,7 +88,7 @@ export class NbdServer {
         access.tls,
         (socket, flags) =>
           this.serve(
-            () => new TlsStream(this.queue, socket, nowhere, nowhere),
+            () => new TlsClientStream(this.queue, socket, nowhere, nowhere),
             (connection) => connection.start(flags),
           ),
         (client, reason) => access.onRefused(client, reason),

@@ -10,6 +10,7 @@ import {
   type Endpoint,
   type ErrnoCode,
   type IncomingWaiter,
+  type KeyFiles,
   type Listener,
   type Network,
   type Retained,
@@ -25,7 +26,7 @@ import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descri
 import { type InputQueue } from './input-queue';
 import { type NamedNamespace, stillExists } from '../namespaces/named-namespace';
 import { errnoOf } from '../os-error';
-import { encryptStream, type KeyFiles, whyNotEncrypted } from './peer-encryption';
+import { encryptStream, whyNotEncrypted } from './peer-encryption';
 import { type Slab, slabPool } from './receive-memory';
 import { setBuffers } from './socket-buffers';
 import { type LocalProxy } from './proxy-pages';

@@ -8,20 +8,13 @@ import { type Outlet, SocketOutlet } from './outlet';
 import { type LocalProxy, ProxyPages } from './proxy-pages';
 import { isGreaterAddress } from './raw-address';
 import { ReceiveMemory, type Slab, type SlabPool } from './receive-memory';
+import { EAGER, LARGE, RoundTiming } from './round-timing';
 import { setBuffers } from './socket-buffers';
 
 /** Small writes are joined in pieces of this many bytes, 16 writes of 4 KiB to a peer for one; larger ones get a piece of their own. */
 const PIECE = 80 * 1024;
-const LARGE = 16 * 1024;
-/** Less than this waits for the end of the turn: acknowledgements leave together, after the disk operations. */
-const URGENT = 256;
 /** So much at once is a stream of data: to wait for more without sleeping would take time from those who process it. */
 const BULK = 128 * 1024;
-/**
- * So much leaves at once, although more may follow in this round: the peer begins with the first eight writes of 4 KiB
- * while the next ones are taken.
- */
-const EAGER = 32 * 1024;
 /** `onDrained` comes when the queue has shrunk to this many bytes. */
 const LOW_MARK = 64 * 1024;
 const SPARE_PIECES = 32;
@@ -78,15 +71,12 @@ export class TcpStream implements ByteStream, RoundEnd {
   /** What the socket has and will call back for, oldest first. */
   private readonly written: Waiting[] = [];
   private aboveLowMark = false;
-  private asked = false;
-  private urgent = false;
+  private readonly timing: RoundTiming;
   private readonly socket: net.Socket;
   private readonly toSocket: SocketOutlet;
   private outlet: Outlet;
   private pages: ProxyPages | undefined;
   private readonly memory: ReceiveMemory;
-  private corks = true;
-  private isProtocolA = false;
   private arrived = 0;
   private reading = false;
 
@@ -102,6 +92,7 @@ export class TcpStream implements ByteStream, RoundEnd {
     private readonly slabs?: SlabPool,
     private proxy?: LocalProxy,
   ) {
+    this.timing = new RoundTiming(queue, this);
     const memory = new ReceiveMemory(slabs);
     this.memory = memory;
     const onread: net.OnReadOpts = {
@@ -146,8 +137,7 @@ export class TcpStream implements ByteStream, RoundEnd {
     return this.written.length === 0 ? 0 : this.outlet.stream.writableLength;
   }
   tune(options: SocketOptions): readonly string[] {
-    this.corks = options.tcpCork;
-    this.isProtocolA = options.protocol === 'A';
+    this.timing.tune(options);
     return this.socket.destroyed ? [] : setBuffers(this.descriptor, options);
   }
   setReceiver(receiver: StreamReceiver): void {
@@ -184,18 +174,8 @@ export class TcpStream implements ByteStream, RoundEnd {
     this.held += length;
     // Also if the socket then takes all of it at once: a writer that has seen `queuedBytes` may be waiting.
     if (this.queuedBytes > LOW_MARK) this.aboveLowMark = true;
-    if (this.held >= URGENT || !this.corks) {
-      if (this.urgent) return;
-      this.urgent = this.asked = true;
-      if (!this.corks) this.queue.soon(this.uncorked);
-      else if (this.isProtocolA) this.queue.afterDisks(this);
-      else this.queue.afterInputs(this);
-    } else if (!this.asked) {
-      this.asked = true;
-      this.queue.afterTurn(this);
-    }
+    this.timing.ask(this.held);
   }
-  private readonly uncorked = { run: () => this.endRound() };
   private append(bytes: Uint8Array): void {
     if (this.tail !== undefined && this.tailUsed + bytes.length > this.tail.length) this.closeTail();
     if (this.tail === undefined) {
@@ -212,11 +192,12 @@ export class TcpStream implements ByteStream, RoundEnd {
     this.pieces.push(this.tail.subarray(0, this.tailUsed));
     this.tail = undefined;
   }
+  flush(): void {
+    this.endRound();
+  }
   endRound(): void {
-    // What was first not urgent and then was has left already.
-    if (!this.asked) return;
-    this.asked = this.urgent = false;
-    if (this.isProtocolA && this.pieces.length > 0 && this.outlet === this.toSocket) this.tryPages();
+    if (!this.timing.isDue()) return;
+    if (this.timing.isProtocolA && this.pieces.length > 0 && this.outlet === this.toSocket) this.tryPages();
     if (this.pieces.length > 0 || !this.writeTail()) this.writePieces();
     this.tellIfDrained();
   }
@@ -308,7 +289,7 @@ export class TcpStream implements ByteStream, RoundEnd {
   end(): void {
     if (this.closed || this.ending) return;
     this.ending = true;
-    if (!this.asked) this.outlet.stream.end();
+    if (!this.timing.isAsked) this.outlet.stream.end();
   }
   reset(): void {
     if (!this.closed && !this.socket.destroyed) this.socket.resetAndDestroy();

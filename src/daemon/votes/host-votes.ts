@@ -7,8 +7,9 @@ import { type ControlReply, type ControlRequest } from '../../control/contract/r
 import { type DeviceSnapshot } from '../../control/contract/snapshot';
 import { isVoteFor, type Vote } from '../../control/votes/vote-files';
 import { type Host } from '../../engine/host';
-import { type Log, type StoredVotes, type Vote as EngineVote } from '../../engine/ports';
+import { type EncryptedPeers, type Log, type StoredVotes, type Vote as EngineVote } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
+import { EncryptedPeerFiles } from './encrypted-peers';
 import { voteFolder } from './vote-folder';
 import { VoteStore } from './vote-store';
 
@@ -44,6 +45,12 @@ const exists = (file: string): Promise<boolean> =>
 
 export class HostVotes implements StoredVotes {
   private readonly votes: VoteStore;
+  private readonly peers: EncryptedPeerFiles;
+  readonly encryptedPeers: EncryptedPeers = {
+    recall: (resource, nodeId, done) =>
+      void this.peers.has(resource, nodeId).then((has) => this.queue.input(() => done(has))),
+    remember: (resource, nodeId) => void this.peers.add(resource, nodeId),
+  };
   private renaming: Promise<unknown> | undefined;
 
   constructor(
@@ -52,6 +59,7 @@ export class HostVotes implements StoredVotes {
     private readonly queue: Pick<InputQueue, 'input'>,
     log: Log,
   ) {
+    this.peers = new EncryptedPeerFiles(folder, (text) => log.write('warning', text));
     this.votes = new VoteStore(voteFolder(folder), (problem) =>
       log.write('warning', `The votes for quorum: ${problem}`),
     );
@@ -99,6 +107,12 @@ export class HostVotes implements StoredVotes {
   }
   private release(request: ControlRequest): Promise<unknown> | undefined {
     const { command } = request;
+    // Also for a resource that is down, whose meta-data drbdmeta changes next.
+    if (
+      request.command === 'forget-peer' &&
+      !this.host().resources.get(request.resource)?.connectionTo(request.peerNodeId)
+    )
+      return this.peers.remove(request.resource, request.peerNodeId);
     if (command !== 'down' && command !== 'detach' && command !== 'del-minor') return undefined;
     const minor = request.command === 'down' ? undefined : request.minor;
     const stores = this.host()
@@ -140,6 +154,8 @@ export class HostVotes implements StoredVotes {
       if (await this.votes.change(to, volume, () => vote && { ...vote, resource: to }))
         await this.votes.change(from, volume, (stored) => (stored === vote ? undefined : stored));
     };
-    await Promise.all([...volumes].map(move));
+    const { connections = [] } = this.host().resources.get(to) ?? this.host().resources.get(from) ?? {};
+    const peers = connections.map(({ peerNodeId }) => this.peers.rename(from, to, peerNodeId));
+    await Promise.all([...[...volumes].map(move), ...peers]);
   }
 }

@@ -1,6 +1,7 @@
 /** The steps before the first transaction: features, authentication, network settings (wire-protocol.md 7.1-7.3). */
 import { type ConnectionRefusal } from '../../control/contract/refusals';
 import { authMessage, CHALLENGE_BYTES } from '../../wire/auth';
+import { agreeOnEncryption, encryptionField } from '../../wire/encryption-offer';
 import { type WireFault } from '../../wire/fault';
 import {
   agreeOnExtensions,
@@ -23,8 +24,8 @@ import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
 import { integrityDigest } from '../send/packet-sender';
 
-/** `give-up`: StandAlone. `retry`: a fresh attempt after a second. */
-type AgreeStep = 'go-on' | 'give-up' | 'retry';
+/** `give-up`: StandAlone. `retry`: a fresh attempt after a second. `encrypt`: TLS begins, and then the features again. */
+type AgreeStep = 'go-on' | 'encrypt' | 'give-up' | 'retry';
 
 /** Handles a packet that arrives before the link's phase is `running`. */
 export function agreeOn(connection: Connection, packet: Packet | WireFault): AgreeStep {
@@ -82,7 +83,15 @@ export function sendFeatures(connection: Connection): void {
   const offer = (connection.link.offer = offerTo(connection));
   const nodeIds = { senderNodeId: connection.resource.nodeId, receiverNodeId: connection.peerNodeId };
   const extensions = extensionsOf(connection);
-  connection.link.sendData({ type: 'P_CONNECTION_FEATURES', volume: 0, ...offer, ...nodeIds, extensions });
+  const encryption = encryptionField(connection.link.encryption.wish);
+  connection.link.sendData({
+    type: 'P_CONNECTION_FEATURES',
+    volume: 0,
+    ...offer,
+    ...nodeIds,
+    encryption,
+    extensions,
+  });
 }
 
 function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATURES'>): AgreeStep {
@@ -102,6 +111,8 @@ function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATU
     const text = `Peer expects me to have a node_id of ${expected} instead of ${resource.nodeId}`;
     return refuse(connection, { kind: 'own-node-id', expected, configured: resource.nodeId }, text, 'retry');
   }
+  const step = link.encryption.by === undefined ? onEncryptionOffer(connection, packet.encryption) : 'go-on';
+  if (step !== 'go-on') return step;
   connection.agreedProtocol = protocol;
   connection.agreedFeatures = features;
   connection.hasExtensions = agreeOnExtensions(extensionsOf(connection), packet.extensions);
@@ -113,6 +124,15 @@ function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATU
   const flags = `0x${features.toString(16)} ${names.join(' ') || 'none'}`;
   logLine(connection, 'info', `Feature flags enabled on protocol level: ${flags}`);
   return 'go-on';
+}
+
+function onEncryptionOffer(connection: Connection, offer: bigint): AgreeStep {
+  const { link, resource, peerNodeId: nodeId } = connection;
+  const agreement = agreeOnEncryption(link.encryption.wish, offer, link.encryption.wasEncrypted);
+  if (agreement === 'proxies') link.encryption.by = agreement;
+  if (agreement !== 'refused') return agreement === 'shared-secret' ? 'encrypt' : 'go-on';
+  const text = `Peer has encrypted before, and now offers only clear text. To accept that: udrbd allow-clear-text ${resource.name} ${nodeId}`;
+  return refuse(connection, { kind: 'clear-text', resource: resource.name, nodeId }, text, 'retry');
 }
 
 // --- CRAM-HMAC

@@ -16,7 +16,7 @@ export interface BalancedWaiter extends EstablishWaiter {
   onPathJoined(path: Path): void;
   /** The control socket of another path decides which node breaks ties. */
   onControlChosen(isAccepted: boolean): void;
-  onNotEncrypted(reason: string, lasting: boolean): void;
+  onNotEncrypted(reason: string): void;
 }
 
 /** A path is being established, waits for another attempt, or is in use. */
@@ -85,10 +85,10 @@ export class BalancedPaths {
     encryptStreams(this.connection, streams, {
       isWanted: () => this.states.has(streams.path),
       onEncrypted: (encrypted) => this.join(encrypted),
-      onFailed: (reason, lasting) => {
+      onFailed: (reason) => {
         const text = `TLS handshake with ${streams.path.remote.host} failed: ${reason}`;
         logTransport(this.connection, 'warning', text);
-        this.retryLater(streams.path, () => this.waiter.onNotEncrypted(reason, lasting));
+        this.retryLater(streams.path, () => this.waiter.onNotEncrypted(reason));
       },
     });
   }

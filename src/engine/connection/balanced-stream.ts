@@ -104,6 +104,9 @@ export class BalancedStream implements ByteStream {
       this.beginChunk(part.length).writeShared(part);
     }
   }
+  flush(): void {
+    for (const { held } of this.flows) held.stream.flush?.();
+  }
   private beginChunk(length: number): ByteStream {
     if (this.sentInTurn >= QUANTUM) this.changePath();
     this.sentInTurn += length;

@@ -12,7 +12,7 @@ import { logLine } from '../model/object-log';
 import { type Connection, type HostState } from '../model/objects';
 import { type HandlerResult, type HandlerTable, peerFault, type PeerFault } from '../model/packet-handler';
 import { noteRefusal } from '../model/refusals';
-import { type ErrnoCode, type LogLevel, type Path } from '../ports';
+import { Errno, type ErrnoCode, type LogLevel, type Path } from '../ports';
 import { evaluateFencing } from '../roles/fencing';
 import { controlActivity, releasePingWaiters, startKeepAlive, watchSending } from '../send/keep-alive';
 import { runHelper } from '../send/run-helper';
@@ -24,7 +24,7 @@ import { createUuidForLostPeer } from '../uuid/create-needed-uuid';
 import { agreeOn, sendChallenge, sendFeatures, sendProtocol, tuneStreams } from './agree';
 import { BalancedPaths, type BalancedWaiter } from './balanced-paths';
 import { beginConnecting } from './connect-transaction';
-import { encryptStreams } from './encrypt-streams';
+import { chooseWish, encryptStreams } from './encrypt-streams';
 import { type EstablishedStreams, EstablishStreams } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
 import { noteVotersReport } from '../uuid/change-membership';
@@ -71,6 +71,7 @@ function destroy({ data, control }: EstablishedStreams): void {
 export class Receiver {
   private readonly incoming = new IncomingStreams(this.host.ports);
   private readonly turns = new HandshakeTurns(this.host.ports.scheduler);
+  private readonly adopted = new WeakMap<Connection, EstablishedStreams>();
   private readonly rows = rowsOf(this.drbd9);
   private readonly rows84 = rowsOf(this.drbd84);
   constructor(
@@ -105,7 +106,7 @@ export class Receiver {
       },
       onControlChosen: (isAccepted) => (connection.resolveConflicts = isAccepted),
       onPathJoined: (path) => this.notePath(connection, path, true),
-      onNotEncrypted: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
+      onNotEncrypted: (reason) => this.onNotEncrypted(connection, reason),
     };
     if (connection.options.loadBalancePaths) {
       link.balanced = new BalancedPaths(connection, this.incoming, waiter);
@@ -217,26 +218,55 @@ export class Receiver {
     const { link } = connection;
     const isWanted = whileEstablishing(connection);
     link.establishing = undefined;
-    lookAtAllDisks(connection.resource, () => {
-      if (!isWanted()) return destroy(streams);
-      if (!connection.options.tls || link.balanced) return this.onEstablished(connection, streams);
-      encryptStreams(connection, streams, {
-        isWanted,
-        onEncrypted: (encrypted) => this.onEstablished(connection, encrypted),
-        onFailed: (reason, lasting) => this.onNotEncrypted(connection, reason, lasting),
-      });
+    lookAtAllDisks(connection.resource, () =>
+      chooseWish(connection, streams.path, () => {
+        if (!isWanted()) destroy(streams);
+        else if (connection.options.tls && !link.balanced) this.encrypt(connection, streams);
+        else this.onEstablished(connection, streams);
+      }),
+    );
+  }
+  private encrypt(connection: Connection, streams: EstablishedStreams): void {
+    const { link, resource, options } = connection;
+    link.establishing = { holdsStream: true, stop: () => destroy(streams) };
+    encryptStreams(connection, streams, {
+      isWanted: whileEstablishing(connection),
+      onEncrypted: (encrypted) => {
+        link.establishing = undefined;
+        link.encryption.by = options.tls ? 'certificates' : 'shared-secret';
+        if (!options.tls) resource.host.ports.encryptedPeers?.remember(resource.name, connection.peerNodeId);
+        this.onEstablished(connection, encrypted);
+      },
+      onFailed: (reason, isWrongSecret) => {
+        link.establishing = undefined;
+        if (!isWrongSecret) return this.onNotEncrypted(connection, reason);
+        logLine(connection, 'error', 'Authentication of peer failed');
+        noteRefusal(connection, { kind: 'wrong-secret' });
+        this.giveUp(connection);
+      },
     });
   }
-  private onNotEncrypted(connection: Connection, reason: string, lasting: boolean): void {
+  /** Never for good: a clock is set, or a certificate renewed, without a command to this node. */
+  private onNotEncrypted(connection: Connection, reason: string): void {
     logLine(connection, 'error', `TLS handshake failed: ${reason}`);
     noteRefusal(connection, { kind: 'tls', text: reason });
-    if (lasting) this.giveUp(connection);
-    else this.retry(connection);
+    this.retry(connection);
+  }
+  /** Both nodes have offered TLS with the shared secret. */
+  private encryptAdopted(connection: Connection): void {
+    const { link } = connection;
+    const streams = this.adopted.get(connection);
+    if (streams === undefined) return this.retry(connection);
+    link.phase = 'establishing';
+    link.setTimer('data-wait', undefined);
+    link.giveBack(streams.data, streams.control);
+    this.encrypt(connection, streams);
   }
   private onEstablished(connection: Connection, streams: EstablishedStreams): void {
     const { link } = connection;
     link.phase = 'features';
-    this.notePath(connection, streams.path, true);
+    this.adopted.set(connection, streams);
+    if (link.encryption.by !== 'shared-secret') this.notePath(connection, streams.path, true);
     this.limitDataWait(connection, connection.options.pingTimeout * 4 * 100, () => {
       if (link.phase === 'features') logLine(connection, 'error', 'timeout while waiting for feature packet');
       this.retry(connection);
@@ -264,6 +294,8 @@ export class Receiver {
   }
   private onDataClosed(connection: Connection, error: ErrnoCode): void {
     const { link, options } = connection;
+    if (error === Errno.EILSEQ)
+      logLine(connection, 'error', 'TLS: the data were damaged on their way, or the peer has refused us');
     const text = error === 0 ? 'sock was shut down by peer' : 'sock was reset by peer';
     if (!link.expectsEnd && connection.now.cstate >= ConnectionState.Connecting)
       this.reportClosed(connection, 'info', text);
@@ -316,6 +348,7 @@ export class Receiver {
     const step = agreeOn(connection, link.dataReader.packet());
     if (step === 'give-up') this.giveUp(connection);
     else if (step === 'retry') this.retry(connection);
+    else if (step === 'encrypt') this.encryptAdopted(connection);
     else if (link.phase === 'challenge') link.phase = 'response';
     else if (link.phase === 'response' || options.cramHmacAlg === '') this.afterAuthentication(connection);
     else {

@@ -72,6 +72,11 @@ export class HeldStream implements StreamReceiver {
     for (const chunk of this.release()) receiver.onBytes(chunk);
     if (this.closed) receiver.onClosed(0);
   }
+  /** After `handTo`. `unread` is what that receiver has left. */
+  takeBack(unread: Uint8Array): void {
+    this.chunks.push(unread);
+    this.stream.setReceiver(this);
+  }
   /** Returns the held bytes; the caller takes the stream over. */
   release(): readonly Uint8Array[] {
     return this.chunks.splice(0);

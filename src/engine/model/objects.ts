@@ -43,6 +43,8 @@ export interface HostSettings {
   readonly extensions?: bigint | undefined;
   /** Disks that were restored are detected (uuid/stamps.ts). The daemon always sets it; histories that count packets leave it out. */
   readonly usesStamps?: boolean | undefined;
+  /** Replication stays in clear text where the peer is content with that too. */
+  readonly trustsNetwork?: boolean | undefined;
   readonly exportListener?: ExportListener;
   /** For front ends that report no close, as a loop device: closes what is no longer open. `done` is an engine input of its own. */
   readonly lookAtOpeners?: (done: () => void) => void;

@@ -2,6 +2,8 @@
  * The two streams of one connection: sending packets, cutting received bytes into packets, pausing the data stream.
  * What the packets mean is the business of receiver.ts and the handlers it calls.
  */
+import { type LinkEncryption } from '../../control/contract/snapshot';
+import { type EncryptionWish } from '../../wire/encryption-offer';
 import { encodePacket, packetSize } from '../../wire/encode';
 import { BEFORE_FEATURES, type ProtocolOffer, type WireContext } from '../../wire/features';
 import { type Packet } from '../../wire/packets';
@@ -59,6 +61,15 @@ export class PeerLink {
 
   // handshake, engine.md 5.3-5.4
   offer: ProtocolOffer = OFFER;
+  /** `wasEncrypted`: the peer has encrypted before, so clear text is refused. `by`: what protects the present streams. */
+  encryption: {
+    readonly wish: EncryptionWish;
+    readonly wasEncrypted: boolean;
+    by?: LinkEncryption | undefined;
+  } = {
+    wish: 'unable',
+    wasEncrypted: false,
+  };
   myChallenge: Uint8Array | undefined;
 
   /** An orderly disconnect. `asked`: DRBD 8.4 has not replied yet, and the end of its data stream may overtake the reply. */
@@ -154,6 +165,14 @@ export class PeerLink {
     events.onAdopted();
     this.read(control, this.controlReader, live, events.onControlReadable, events.onControlClosed);
     if (live()) this.read(data, this.dataReader, live, events.onDataReadable, events.onDataClosed);
+  }
+
+  /** Gives the streams back to those that were adopted, with the bytes that follow the last packet. */
+  giveBack(data: HeldStream, control: HeldStream): void {
+    this.generation++;
+    this.forget();
+    data.takeBack(this.dataReader.takeBacklog());
+    control.takeBack(this.controlReader.takeBacklog());
   }
 
   /** Returns warnings about options that the streams cannot take. */

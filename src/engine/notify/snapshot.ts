@@ -192,6 +192,7 @@ const connectionSnapshot = (connection: Connection): ConnectionSnapshot => ({
   name: connection.name,
   options: shownNetOptions(connection),
   info: connectionInfo(connection.now),
+  ...(connection.link.up && connection.link.encryption.by && { encryption: connection.link.encryption.by }),
   statistics: connectionStatistics(connection),
   paths: connection.paths.map(({ local, remote, established }) => ({ local, remote, established })),
   peerDevices: connection.peerDevices.map((peerDevice) => ({

@@ -6,6 +6,7 @@ import { lastKnownDiskFile } from '../../control/channel/last-known-disk';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
 import { scrubFileOf, SET_ASIDE, SHARED } from '../../control/scrub/records';
+import { encryptedPeerPaths } from '../../control/votes/encrypted-peers';
 import { voteFilesOf, votesFolderOf } from '../../control/votes/vote-files';
 import { type Change, type Survey } from '../apply/node-messages';
 import { besides, type Cluster, type ClusterNode, listed } from '../cluster';
@@ -215,6 +216,7 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
     ...['.mkfs-begun', UNFINISHED].map((suffix) => besides(file, suffix)),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
+    ...encryptedPeerPaths(votesFolderOf(process.env), name),
     ...voteFilesOf(votesFolderOf(process.env), name),
     ...['.json', '.lock', SET_ASIDE, SHARED].map((suffix) =>
       scrubFileOf(runDirectoryPath(process.env), name, suffix),
