@@ -84,6 +84,7 @@ const LONG_FILES = [
   'test/proxy/streams.test.ts',
   'test/rehearse/command.test.ts',
   'test/security/replication-tls.test.ts',
+  'test/security/shared-secret-encrypts.test.ts',
   'test/simulation/explorer.test.ts',
   'test/udrbd/backup/damaged-chains.test.ts',
   'test/udrbd/disk-contents.test.ts',

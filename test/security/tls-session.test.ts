@@ -52,7 +52,7 @@ test('a damaged byte is found, and nothing of its record is given out', () => {
   const { wire, client, server, carry, shake } = pair();
   shake();
   client.seal(randomBytes(4096), 4096);
-  wire.toServer[0]![2000]! ^= 4;
+  for (const record of wire.toServer) record.writeUInt8(record.readUInt8(2000) ^ 4, 2000);
   carry();
   const heard = Buffer.alloc(8192);
   expect(() => server.open(heard)).toThrow(TlsError);
