@@ -8,6 +8,7 @@ import { receiveWindow, Session, type SessionOwner } from './drbd/session';
 import { type Message, type StreamName } from './link/frames';
 import { type Greeted, Link, type LinkOwner } from './link/link';
 import { Outside, type OutsideOwner, type Surroundings } from './link/outside';
+import { LinkKey } from './link/link-key';
 import { ConnectionLog } from './log';
 import { ProtocolError } from '../control/proxy-settings/proxy-error';
 import { type Settings } from '../control/proxy-settings/settings';
@@ -28,6 +29,7 @@ export const STATUSES = ['Connecting', 'ProxyConnected', 'Connected'] as const;
 
 export class Connection implements InsideOwner, OutsideOwner, LinkOwner, SessionOwner {
   readonly log: ConnectionLog;
+  readonly linkKey: LinkKey;
   readonly counters = {
     linkSent: 0,
     linkReceived: 0,
@@ -54,8 +56,10 @@ export class Connection implements InsideOwner, OutsideOwner, LinkOwner, Session
     readonly addresses: Addresses,
     readonly settings: Settings,
     readonly surroundings: Surroundings,
+    key: string | undefined,
   ) {
     this.log = new ConnectionLog(name);
+    this.linkKey = new LinkKey(name, this.log, key);
     this.inside = new Inside(addresses.inside, addresses.drbd, this);
     try {
       this.outside = new Outside(addresses.outside, addresses.far, surroundings, this);
@@ -97,11 +101,18 @@ export class Connection implements InsideOwner, OutsideOwner, LinkOwner, Session
     );
   }
 
+  /** A link that is encrypted stays, with the key that it has agreed on. */
+  setKey(key: string): void {
+    const isFirst = this.linkKey.key === undefined;
+    this.linkKey.key = key;
+    if (isFirst && this.link?.peer.isEncrypted === false) this.onLost('it is to be encrypted from now on');
+  }
+
   // --- The link
   onGreeted(greeted: Greeted): void {
     if (this.link !== undefined) this.onLost('the far proxy has connected again');
     this.link = new Link(greeted, this.settings, this.counters, this);
-    const how = this.surroundings.tlsDirectory === undefined ? 'not encrypted' : 'with TLS';
+    const how = greeted.isEncrypted ? 'with TLS' : 'not encrypted';
     this.log.forget();
     this.log.write('info', `linked to the proxy at ${addressText(this.addresses.far)}, ${how}`);
     this.onSettingsChanged();

@@ -4,6 +4,7 @@ import { Readable } from 'node:stream';
 import tty from 'node:tty';
 import { ControlError } from '../control/channel/control-error';
 import { runDirectoryPath } from '../control/channel/run-directory';
+import { PROXY_KEY } from '../control/channel/secret-key';
 import { writeOutput } from '../control/program/write-output';
 import { ask, startAndAsk } from './control/client';
 import { COMMAND_HELP } from './control/help';
@@ -21,6 +22,18 @@ ${COMMAND_HELP}`;
 
 const print = (descriptor: number, text: string): void => writeOutput(descriptor, Buffer.from(text));
 
+const key = process.env[PROXY_KEY];
+// A proxy that this command starts is not to keep it there.
+delete process.env[PROXY_KEY];
+const ADD = /^add\s+connection\s/;
+
+/** The proxy of 0.2 runs on after an upgrade until it is restarted, and knows no key. */
+async function replyWithKey(command: string): Promise<Reply> {
+  if (!key || !ADD.test(command)) return replyTo(command);
+  const reply = await replyTo(`${command} --secret-key=${key}`);
+  return 'error' in reply && reply.error.includes("no option 'secret-key'") ? replyTo(command) : reply;
+}
+
 async function replyTo(command: string): Promise<Reply> {
   if (command === 'help') return { output: COMMAND_HELP };
   if (/[^\P{Cc}\t\r\n]/u.test(command))
@@ -29,7 +42,7 @@ async function replyTo(command: string): Promise<Reply> {
   try {
     const reply = await ask(directory, command);
     if (reply !== undefined) return reply;
-    if (/^add\s+connection\s/.test(command)) return await startAndAsk(directory, process.env, command);
+    if (ADD.test(command)) return await startAndAsk(directory, process.env, command);
     if (/^(del\s+connection\s|shutdown$)/.test(command)) return { output: '' };
     return { error: `No drbd-proxy runs in ${directory}. 'drbdadm proxy-up all' starts it.` };
   } catch (error) {
@@ -40,7 +53,7 @@ async function replyTo(command: string): Promise<Reply> {
 
 /** False if it failed. */
 async function run(command: string): Promise<boolean> {
-  const reply = await replyTo(command.trim());
+  const reply = await replyWithKey(command.trim());
   if ('output' in reply) {
     print(1, reply.output);
     return true;

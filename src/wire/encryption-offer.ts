@@ -40,3 +40,23 @@ export function agreeOnEncryption(
   if ((byte & BY_PROXIES) !== 0) return 'proxies';
   return wishes.includes('wanted') ? 'shared-secret' : 'none';
 }
+
+/** Of the field in a data stream, after its initial packet: behind a header of 8 bytes. */
+const FIELD_AT = 8 + 56;
+const OFFER_END = FIELD_AT + 8;
+
+/** A proxy passes all of a data stream through it, in any pieces. It marks the offer, if there is one, in a copy of its piece. */
+export class OfferMarker {
+  private readonly start = new Uint8Array(OFFER_END);
+  private seen = 0;
+
+  pass(bytes: Uint8Array): Uint8Array {
+    const missing = OFFER_END - this.seen;
+    if (missing <= 0) return bytes;
+    this.start.set(bytes.subarray(0, missing), this.seen);
+    this.seen += bytes.length;
+    const field = new DataView(this.start.buffer).getBigUint64(FIELD_AT);
+    if (bytes.length < missing || field >> 8n !== MARK) return bytes;
+    return Uint8Array.from(bytes).fill(Number(field & 0xffn) | BY_PROXIES, missing - 1, missing);
+  }
+}

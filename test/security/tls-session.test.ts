@@ -4,7 +4,7 @@ import net from 'node:net';
 import tls from 'node:tls';
 import { keyFromSecret } from '../../src/control/channel/secret-key';
 import { MOST_SEALED, TlsError, TlsSession } from '../../src/system/tls-session';
-import { agreeOnEncryption, encryptionField } from '../../src/wire/encryption-offer';
+import { agreeOnEncryption, encryptionField, OfferMarker } from '../../src/wire/encryption-offer';
 
 const key = keyFromSecret('secret', 'a test');
 
@@ -106,3 +106,19 @@ test('both nodes come to the same agreement, and none that has seen encryption a
   // The word of a proxy that is not on this host.
   expect(agreeOnEncryption('required', encryptionField('wanted') | 0x80n, true)).toBe('shared-secret');
 });
+
+test.each([1, 7, 71, 200])(
+  'a proxy marks an offer that comes in pieces of %i bytes, and nothing else',
+  (size) => {
+    const marked = (stream: Buffer): Buffer => {
+      const marker = new OfferMarker();
+      const starts = Array.from({ length: Math.ceil(stream.length / size) }, (_, index) => index * size);
+      return Buffer.concat(starts.map((at) => marker.pass(stream.subarray(at, at + size))));
+    };
+    const stream = Buffer.alloc(160, 1);
+    expect(marked(stream)).toEqual(stream);
+    stream.writeBigUInt64BE(encryptionField('wanted'), 64);
+    expect(agreeOnEncryption('wanted', marked(stream).readBigUInt64BE(64), false)).toBe('proxies');
+    expect(marked(stream).subarray(72)).toEqual(stream.subarray(72));
+  },
+);

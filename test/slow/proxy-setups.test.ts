@@ -80,6 +80,36 @@ scene('why points to the proxy, and its first step helps', plain, async () => {
   await plain.until(...well);
 });
 
+const secret = ownLab('secret', 'protocol C; cram-hmac-alg sha256; shared-secret "the-first-secret";');
+scene('with a shared-secret the proxies compress and encrypt, also with a new secret', secret, async () => {
+  const hosts = ['alice', 'bob'];
+  const compresses = async (): Promise<void> => {
+    const sent = async (): Promise<number> =>
+      Number(
+        /^udrbd_proxy_sent_bytes_total\S* (\d+)/m.exec(await ctl(secret, 'alice', 'print statistics'))?.[1],
+      );
+    await secret.until(...well);
+    const [before, data] = [await sent(), Buffer.alloc(MiB, randomBytes(100))];
+    await secret.write('alice', 0, data);
+    expect(holds(secret, 'bob', data)).toBe(true);
+    expect((await sent()) - before).toBeLessThan(MiB / 10);
+    expect(await ctl(secret, 'alice', 'show')).toMatch(/ yes$/m);
+  };
+  await secret.drbdadm('alice', 'primary', 'r0');
+  await compresses();
+  expect(holds(secret, 'bob', await burst(secret, 'alice', 4 * MiB))).toBe(true);
+  expect(await secret.run('alice', 'drbdadm', 'why', 'r0')).toContain('Encrypted between the proxies');
+
+  secret.editConfig('first', 'second');
+  for (const host of hosts) await secret.run(host, 'drbdadm', 'adjust', 'r0');
+  expect(await secret.run('alice', 'drbdadm', '-d', 'adjust', 'r0')).toBe('');
+  await secret.drbdadm('alice', 'proxy-down', 'r0');
+  await secret.until('alice.connection=Connecting');
+  await secret.drbdadm('alice', 'proxy-up', 'r0');
+  await compresses();
+  await secret.drbdadm('alice', 'secondary', 'r0');
+});
+
 if (hasOpenssl) {
   const usage = ['serverAuth', 'clientAuth'] as const;
   makeCertificates(path.join(folder, 'tls'), [{ name: 'both', names: ['DNS:alice', 'DNS:bob'], usage }]);

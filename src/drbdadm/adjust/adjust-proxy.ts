@@ -1,5 +1,6 @@
 /** `adjust` for DRBD Proxy (drbdadm.md 13.3). */
 import { type Connection, type OptionList, type PluginEntry } from '../../config/model';
+import { fingerprintOf } from '../../control/channel/secret-key';
 import { findOption } from '../../options/catalogue';
 import { parseConfigNumber } from '../../options/value';
 import { type DeferredList, type Scheduled } from '../planning/deferred-list';
@@ -20,6 +21,8 @@ import { type Scope } from '../planning/scope';
 export interface ProxySettings {
   readonly options: OptionList;
   readonly plugins: readonly PluginEntry[];
+  /** Undefined for a proxy that knows no keys. */
+  readonly keyFingerprint?: string | undefined;
 }
 
 /** Asked with the present and the former name of a connection; undefined: the proxy does not know it. */
@@ -119,8 +122,16 @@ function adjustProxy(
   }
   const now = pluginTexts(running.plugins);
   const wanted = pluginTexts(path.own.plugins);
-  if (isRenewed || memoryDiffers(running, path) || pluginsMoved(now, wanted)) schedule.recreate();
-  else schedule.plugins(changePlugins(path, now, wanted));
+  const hasOtherKey =
+    running.keyFingerprint !== undefined && running.keyFingerprint !== fingerprintOf(path.key);
+  const losesKey = hasOtherKey && path.key === undefined;
+  if (isRenewed || losesKey || memoryDiffers(running, path) || pluginsMoved(now, wanted)) schedule.recreate();
+  // Adding a connection again gives it the key.
+  else
+    schedule.plugins([
+      ...(hasOtherKey ? [addProxyConnection(path)] : []),
+      ...changePlugins(path, now, wanted),
+    ]);
 }
 
 /** `renewed`: connections that get a new path. Their proxy may still have the addresses of the old one. */

@@ -88,7 +88,8 @@ function parseProxySettings(text: string): ProxySettings | undefined {
     'drbd-proxy-ctl show',
   );
   const options = loaded.exitCode === undefined ? loaded.config.resources[0]?.options : undefined;
-  return options === undefined ? undefined : { options: options.proxy, plugins: options.proxyPlugins };
+  const keyFingerprint = /^# secret-key (\w+)$/m.exec(text)?.[1];
+  return options && { options: options.proxy, plugins: options.proxyPlugins, keyFingerprint };
 }
 
 /** Asks drbd-proxy-ctl about connections: `names` maps each present name to its former one. */

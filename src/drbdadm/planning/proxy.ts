@@ -1,6 +1,7 @@
 /** drbd-proxy-ctl command lines (drbdadm.md 13.3). */
 import { sameHost } from '../../config/host-names';
 import { type Address, type Connection, type Path, type Proxy, type Resource } from '../../config/model';
+import { PROXY_KEY, proxyKeyOf } from '../../control/channel/secret-key';
 import { type BackEndCall, type Step } from './plan';
 import { type Scope } from './scope';
 
@@ -10,6 +11,8 @@ export interface ProxiedPath {
   readonly path: Path;
   readonly own: Proxy;
   readonly peer: Proxy;
+  /** For TLS between the proxies, if the connection has a shared-secret. */
+  readonly key: string | undefined;
 }
 
 function endpoint(address: Address | undefined): string {
@@ -46,7 +49,7 @@ export function proxyControl(resource: Resource, commands: readonly string[]): B
 }
 
 export function addProxyConnection(proxied: ProxiedPath): BackEndCall {
-  const { own, peer, path, resource } = proxied;
+  const { own, peer, path, resource, key } = proxied;
   const words = [
     'add connection',
     proxyConnectionName(proxied),
@@ -57,7 +60,11 @@ export function addProxyConnection(proxied: ProxiedPath): BackEndCall {
     ...own.options.map((option) => `--${option.name}=${option.value}`),
   ];
   // It may have to start the proxy first.
-  return { ...proxyControl(resource, [words.join(' ')]), limit: 'medium' };
+  return {
+    ...proxyControl(resource, [words.join(' ')]),
+    limit: 'medium',
+    environment: key === undefined ? {} : { [PROXY_KEY]: key },
+  };
 }
 
 /** Options and plugins of a connection; nothing to do without any. */
@@ -87,7 +94,8 @@ export function proxiedPath(
   const peer = path?.remoteProxy;
   if (path === undefined || own === undefined || peer === undefined) return undefined;
   const isHere = own.hostNames.some((name) => sameHost(name, config.nodeName));
-  return isHere ? { resource, path, own, peer } : undefined;
+  const secret = connection.netOptions.find(({ name }) => name === 'shared-secret')?.value;
+  return isHere ? { resource, path, own, peer, key: secret ? proxyKeyOf(secret) : undefined } : undefined;
 }
 
 function noProxyHere(scope: Scope, connection: Connection): Step {

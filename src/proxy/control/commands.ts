@@ -1,4 +1,5 @@
 /** The connections of a proxy, and the commands of drbd-proxy-ctl on them. */
+import { fingerprintOf } from '../../control/channel/secret-key';
 import { type Addresses, Connection } from '../connection';
 import { readKeys } from '../link/encryption';
 import { type Surroundings } from '../link/outside';
@@ -42,6 +43,12 @@ function setLevel([name = '']: Words): undefined {
   setLogLevel(level);
 }
 
+/** By the comment, `drbdadm adjust` sees whether the secret has changed. */
+const settingsText = ({ settings, linkKey }: Connection): string =>
+  `${settings.toString()}# secret-key ${fingerprintOf(linkKey.key)}\n`;
+
+const KEY_OPTION = /^--secret-key=([\da-f]{64})$/;
+
 const isPlaceholder = (word: string): boolean => word === word.toUpperCase();
 
 export class Commands {
@@ -61,7 +68,7 @@ export class Commands {
     ['show subconnections', () => showStreams(this.all, String)],
     ['show hsubconnections', () => showStreams(this.all, humanSize)],
     ['show memusage', () => showMemory(this.all)],
-    ['show proxy-settings NAME', ([name = '']) => this.named(name).settings.toString()],
+    ['show proxy-settings NAME', ([name = '']) => settingsText(this.named(name))],
     ['show avail-plugins', showPlugins],
     ['print statistics', () => metricsText(this.all)],
     ['version', () => `drbd-proxy (udrbd) ${RELEASE}\n`],
@@ -104,19 +111,22 @@ export class Commands {
 
   /** Adding one again changes only its options: the service and an administrator may both run proxy-up. */
   private add([name = '', ...rest]: Words): undefined {
-    const [addresses, options] = [readAddresses(rest.slice(0, 4)), rest.slice(4)];
+    const addresses = readAddresses(rest.slice(0, 4));
+    const options = rest.slice(4).filter((word) => !KEY_OPTION.test(word));
+    const [key] = rest.flatMap((word) => KEY_OPTION.exec(word)?.[1] ?? []);
     const settings = new Settings();
     setOptions(settings, options);
     const known = this.connections.get(name);
     if (known !== undefined) {
       if (JSON.stringify(known.addresses) !== JSON.stringify(addresses))
         throw new ProxyError(`${name} exists with other addresses. Run 'drbdadm proxy-down' first.`);
+      if (key !== undefined) known.setKey(key);
       return this.change(name, (to) => setOptions(to, options));
     }
     this.mustBeFree(addresses);
     const { tlsDirectory } = this.surroundings;
     if (tlsDirectory !== undefined) readKeys(tlsDirectory);
-    const connection = new Connection(name, addresses, settings, this.surroundings);
+    const connection = new Connection(name, addresses, settings, this.surroundings, key);
     this.connections.set(name, connection);
     connection.log.write('info', 'added');
   }

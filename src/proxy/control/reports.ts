@@ -34,7 +34,8 @@ export const showAddresses = (connections: readonly Connection[]): string =>
     ['Name', 'Status', 'DRBD', 'Inside', 'Outside', 'FarOutside', 'Compression', 'TLS'],
     connections.map((one) => {
       const { drbd, inside, outside, far } = one.addresses;
-      const tls = one.surroundings.tlsDirectory === undefined ? 'no' : 'yes';
+      const tls =
+        one.surroundings.tlsDirectory !== undefined || one.link?.peer.isEncrypted === true ? 'yes' : 'no';
       return [one.name, one.status, ...[drbd, inside, outside, far].map(addressText), codecText(one), tls];
     }),
   );

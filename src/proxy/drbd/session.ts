@@ -2,6 +2,7 @@
  * One DRBD connection, from its two sockets to their end. Every byte is passed on unchanged, and none is made up: all
  * acknowledgements and answers to pings come from the far DRBD.
  */
+import { OfferMarker } from '../../wire/encryption-offer';
 import { type PageLine } from '../../control/channel/page-line';
 import { Backlog } from '../buffer/backlog';
 import { Inbound } from '../buffer/inbound';
@@ -81,8 +82,9 @@ export class Session {
         this.advance();
       },
     });
+    const marker = link.peer.marksOffers ? new OfferMarker() : undefined;
     this.inbound = new Inbound({
-      write: (bytes, done) => this.give('data', bytes, done),
+      write: (bytes, done) => this.give('data', marker?.pass(bytes) ?? bytes, done),
       onDelivered: (length, packedLength) => this.tellDelivered(packedLength, length, 0),
       onDamaged: (error) => link.fail(error),
     });
@@ -158,7 +160,7 @@ export class Session {
     this.outbound.adopt(page, start, end);
     this.backlog.add(end - start);
   }
-  private give(name: StreamName, bytes: Buffer, done: () => void): void {
+  private give(name: StreamName, bytes: Uint8Array, done: () => void): void {
     this.owner.counters.given[name] += bytes.length;
     this.sockets[name]?.write([bytes], done);
   }

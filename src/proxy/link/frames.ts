@@ -10,7 +10,7 @@ export const LONGEST_PIECE = 256 * 1024;
 
 /** `numbers`: how many the payload holds. The others carry bytes of DRBD's two streams. */
 const FRAMES = {
-  /** Version, a random identity in two halves, and a bit for each codec. */
+  /** Version, a random identity in two halves, and a bit for each codec and for what greeting.ts offers. */
   hello: { type: 1, numbers: 4 },
   /** The leader has chosen this socket. */
   chosen: { type: 2, numbers: 0 },
@@ -66,9 +66,10 @@ export class FrameReader {
 
   constructor(public handler: FrameHandler | undefined) {}
 
-  /** Throws ProtocolError. Stops when the handler is taken away. */
-  push(bytes: Buffer): void {
-    for (let at = 0; at < bytes.length && this.handler !== undefined;) {
+  /** Throws ProtocolError. Stops when the handler is taken away, and returns the rest. */
+  push(bytes: Buffer): Buffer {
+    let at = 0;
+    while (at < bytes.length && this.handler !== undefined) {
       const piece = bytes.subarray(at, at + this.missing);
       at += piece.length;
       this.missing -= piece.length;
@@ -76,6 +77,7 @@ export class FrameReader {
       else this.filled += piece.copy(this.small, this.filled);
       while (this.missing === 0) this.finishPart();
     }
+    return bytes.subarray(at);
   }
 
   private finishPart(): void {

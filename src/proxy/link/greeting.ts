@@ -1,21 +1,30 @@
 /**
  * The first frames on a socket between proxies. Both proxies connect, so that one open port is enough, and there may be
- * two sockets. The proxy with the greater identity leads: it chooses one.
+ * two sockets. The proxy with the greater identity leads: it chooses one. If both have a key, TLS begins after `hello`, and the
+ * greeting is repeated inside it.
  */
+import { keyFromSecret } from '../../control/channel/secret-key';
 import { installedCodecs } from '../codecs/codecs';
 import { PLUGINS } from '../../control/proxy-settings/plugins';
 import { ProtocolError } from '../../control/proxy-settings/proxy-error';
 import { type Channel, type Receiver } from '../sockets/channel';
 import { type FrameHandler, FrameReader, MAGIC, type Message, messageFrame } from './frames';
+import { KeyedChannel } from './keyed-channel';
 import { type Greeted } from './link';
+import { type LinkKey } from './link-key';
 
 const VERSION = 1;
+/** Among the bits of the codecs, where udrbd 0.2 ignores them. */
+const [HAS_KEY, MARKS_OFFERS] = [1 << 30, 1 << 29];
 const HALF = 2 ** 24;
 /** Identities are below this. */
 export const IDENTITIES = HALF * HALF - 1;
 
 export interface GreetingOwner {
   readonly identity: number;
+  readonly linkKey: LinkKey;
+  /** The channel to close from now on. */
+  onEncrypting(channel: Channel): void;
   /** Whether there is a link to that proxy already. */
   isLinkedTo(identity: number): boolean;
   onGreeted(greeted: Greeted): void;
@@ -26,23 +35,29 @@ export interface GreetingOwner {
 export class Greeting implements Receiver, FrameHandler {
   private readonly reader = new FrameReader(this);
   private peer: Greeted | undefined;
+  private readonly key: string | undefined;
+  private keyed: KeyedChannel | undefined;
 
   constructor(
     private readonly channel: Channel,
     private readonly owner: GreetingOwner,
+    private readonly isEncrypted: boolean,
   ) {
+    this.key = isEncrypted ? undefined : owner.linkKey.key;
+    const offers = MARKS_OFFERS | (this.key === undefined ? 0 : HAS_KEY);
     const { identity } = owner;
     const codecs = installedCodecs().reduce((bits, name) => bits | (1 << PLUGINS[name].id), 0);
     channel.receiver = this;
     channel.write([
       MAGIC,
-      messageFrame('hello', VERSION, Math.floor(identity / HALF), identity % HALF, codecs),
+      messageFrame('hello', VERSION, Math.floor(identity / HALF), identity % HALF, codecs | offers),
     ]);
   }
 
   onBytes(bytes: Buffer): void {
     try {
-      this.reader.push(bytes);
+      const rest = this.reader.push(bytes);
+      this.keyed?.onBytes(rest);
     } catch (error) {
       if (!(error instanceof ProtocolError)) throw error;
       // By now the socket may belong to a link.
@@ -72,12 +87,39 @@ export class Greeting implements Receiver, FrameHandler {
       );
     if (identity === owner.identity)
       throw new ProtocolError('it is this proxy itself: the two outside addresses must differ');
+    if (this.key !== undefined && (bits & HAS_KEY) !== 0) return this.encrypt(this.key, identity);
+    const { isEncrypted } = this;
+    const refusal = isEncrypted ? undefined : owner.linkKey.whyNoClearText;
+    if (refusal !== undefined) throw new ProtocolError(refusal);
+    const marksOffers = isEncrypted && (bits & MARKS_OFFERS) !== 0;
     const codecs = installedCodecs().filter((name) => (bits & (1 << PLUGINS[name].id)) !== 0);
-    this.peer = { channel, reader, identity, codecs, isLeader: owner.identity > identity };
+    this.peer = {
+      channel,
+      reader,
+      identity,
+      codecs,
+      isEncrypted,
+      marksOffers,
+      isLeader: owner.identity > identity,
+    };
     if (!this.peer.isLeader) return;
     if (owner.isLinkedTo(identity)) return this.fail(undefined);
     channel.write([messageFrame('chosen')]);
     owner.onGreeted(this.peer);
+  }
+  /** The identities are part of the key, so that two sockets of one proxy cannot be connected to each other. */
+  private encrypt(key: string, farIdentity: number): void {
+    const { owner } = this;
+    const identities = [owner.identity, farIdentity].sort((one, other) => one - other);
+    const psk = keyFromSecret(key, `link of ${identities.join(' and ')}`);
+    const keyed = new KeyedChannel(this.channel, psk, owner.identity > farIdentity, () => {
+      owner.linkKey.remember();
+      new Greeting(keyed, owner, true);
+    });
+    keyed.receiver = { onBytes: () => undefined, onClosed: (reason) => owner.onFailed(reason) };
+    this.reader.handler = undefined;
+    this.keyed = keyed;
+    owner.onEncrypting(keyed);
   }
   private fail(reason: string | undefined): void {
     this.reader.handler = undefined;

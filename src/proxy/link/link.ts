@@ -27,6 +27,9 @@ export interface Greeted {
   readonly identity: number;
   /** Those that both proxies have. */
   readonly codecs: readonly CodecName[];
+  readonly isEncrypted: boolean;
+  /** Both proxies tell their DRBD that the link is encrypted, so that it sends what can be compressed. */
+  readonly marksOffers: boolean;
 }
 
 export interface LinkOwner extends FrameHandler {

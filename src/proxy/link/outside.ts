@@ -14,6 +14,7 @@ import { encrypt } from './encryption';
 import { Greeting, IDENTITIES } from './greeting';
 import { type LabLinks } from './lab-links';
 import { type Greeted } from './link';
+import { type LinkKey } from './link-key';
 
 /** Milliseconds between two attempts, and for a greeting. */
 const [RETRY, PATIENCE] = [1000, 10_000];
@@ -30,6 +31,7 @@ export interface Surroundings {
 export interface OutsideOwner {
   readonly settings: Settings;
   readonly log: ConnectionLog;
+  readonly linkKey: LinkKey;
   /** Of the far proxy, while there is a link. */
   readonly linkedTo: number | undefined;
   onGreeted(greeted: Greeted): void;
@@ -120,16 +122,22 @@ export class Outside {
   private greet(candidate: Candidate, socket: SocketChannel): void {
     const channel = this.surroundings.lab?.over(socket, this.far.host) ?? socket;
     candidate.close = () => channel.close();
-    new Greeting(channel, {
-      identity: this.identity,
-      isLinkedTo: (identity) => identity === this.owner.linkedTo,
-      onFailed: (reason) => this.drop(candidate, reason),
-      onGreeted: (greeted) => {
-        this.forget(candidate);
-        this.problem = undefined;
-        this.owner.onGreeted(greeted);
+    new Greeting(
+      channel,
+      {
+        identity: this.identity,
+        linkKey: this.owner.linkKey,
+        onEncrypting: (keyed) => (candidate.close = () => keyed.close()),
+        isLinkedTo: (identity) => identity === this.owner.linkedTo,
+        onFailed: (reason) => this.drop(candidate, reason),
+        onGreeted: (greeted) => {
+          this.forget(candidate);
+          this.problem = undefined;
+          this.owner.onGreeted(greeted);
+        },
       },
-    });
+      this.surroundings.tlsDirectory !== undefined,
+    );
   }
   private forget(candidate: Candidate): boolean {
     clearTimeout(candidate.timer);

@@ -73,7 +73,7 @@ export class SocketChannel implements Channel {
     receiver?.onClosed(reason);
   }
 
-  write(parts: readonly Buffer[], done?: () => void): void {
+  write(parts: readonly Uint8Array[], done?: () => void): void {
     this.socket.cork();
     parts.forEach((part, index) => this.socket.write(part, index === parts.length - 1 ? done : undefined));
     this.socket.uncork();
