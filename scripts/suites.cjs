@@ -157,6 +157,7 @@ const ONLY_IN_RELEASE = [
   'test/slow/lab-hosts',
   'test/slow/large-scrubs',
   'test/slow/migrate-real',
+  'test/slow/new-secret',
   'test/slow/online-grow-cuts',
   'test/slow/proxy-failures',
   'test/slow/proxy-setups',

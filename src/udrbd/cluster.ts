@@ -39,6 +39,8 @@ export interface JoinNotes {
   readonly scrub?: boolean | undefined;
   /** The folder of the nightly backups; false: their timer is off; undefined: it is left as it is. */
   readonly backup?: string | false | undefined;
+  /** The device UUID that its first secret has given the disks, in hex; undefined until the secret is replaced. */
+  readonly identity?: string | undefined;
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
 }
 

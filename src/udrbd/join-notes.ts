@@ -20,7 +20,8 @@ export function sizeText(bytes: number): string {
 }
 
 export function noteLines(notes: JoinNotes): string[] {
-  const { revision, size, thin, logBytes, mount, services, manager, scrub, backup, removed } = notes;
+  const { revision, size, thin, logBytes, mount, services, manager, scrub, backup, identity, removed } =
+    notes;
   return [
     `revision ${revision}`,
     ...(size === undefined ? [] : [`size ${sizeText(size)}`]),
@@ -31,6 +32,7 @@ export function noteLines(notes: JoinNotes): string[] {
     ...(manager === undefined ? [] : [`manager ${manager}`]),
     ...(scrub === undefined ? [] : [`scrub ${scrub ? 'yes' : 'no'}`]),
     ...(backup === undefined ? [] : [`backup ${backup || 'no'}`]),
+    ...(identity === undefined ? [] : [`identity ${identity}`]),
     ...removed.map(({ id, name }) => `removed ${id} ${name}`),
   ].map((note) => `# udrbd: ${note}`);
 }
@@ -73,6 +75,7 @@ const KEYS = [
   'manager',
   'scrub',
   'backup',
+  'identity',
   'removed',
   'checksum',
 ];
@@ -97,6 +100,7 @@ export function readNotes(text: string, file: string): JoinNotes {
     manager: all('manager', (value) => MANAGERS.find((name) => name === value))[0],
     scrub: all('scrub', (value) => (/^(yes|no)$/.test(value) ? value === 'yes' : undefined))[0],
     backup: all('backup', (value) => (value === 'no' ? false : PLAIN_FOLDER.exec(value)?.[0]))[0],
+    identity: all('identity', (value) => /^[\da-f]{16}$/.exec(value)?.[0])[0],
     removed: all('removed', (value) => {
       const [, id, name] = /^(\d+)\s+(\w\S*)$/.exec(value) ?? [];
       return name === undefined ? undefined : { id: Number(id), name };

@@ -56,6 +56,17 @@ test('a mounted file system is not moved, and the mount after a mkfs that was cu
   expect(plan({ ...primary, needsFileSystem: true })).toContain('mount it on /mnt');
 });
 
+test("all nodes have Corosync's new key before one reloads, and none that runs is left with the old secret", () => {
+  const renewed = { changesSecret: true, changesKey: true };
+  const [a, b] = [
+    { ...primary, ...renewed },
+    { ...good, ...renewed },
+  ];
+  expect(order(three, { a, b, c: b })).toMatch(/^(install-key ., ){3}(reload-key ., ){3}set-up/);
+  const connected = [{ name: 'c', isPrimary: false }];
+  expect(() => order(three, { a: { ...a, connected }, b })).toThrow('would keep the old secret');
+});
+
 test('a disk is replaced only when the one before it is in sync', () => {
   const replaced = { ...good, changesDisk: true };
   expect(order(three, { a: primary, b: replaced, c: replaced })).toMatch(

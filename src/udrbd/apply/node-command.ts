@@ -8,7 +8,7 @@ import { goOn, stillUp, whatIsLeft } from '../join/finish';
 import { beginUse, isUsable, PATIENCE } from '../join/first-use';
 import { type Joining, joiningFrom } from '../join/joining';
 import { lockChange, lockStep, renewChange } from '../join/node-locks';
-import { awaitJoined, awaitPacemaker, readCib } from '../join/pacemaker';
+import { awaitJoined, awaitPacemaker, installCorosyncKey, readCib, reloadCorosync } from '../join/pacemaker';
 import { retryActions } from '../join/pacemaker-resources';
 import { putFile } from '../join/put-file';
 import { planSetUp } from '../join/set-up';
@@ -78,6 +78,8 @@ async function carryOut(request: NodeRequest, step: Step): Promise<Found | void>
     trust: () => trust(joining()),
     'switch-tls': () => switchTls(joining(), peers),
     connect: () => connect(joining(), peers),
+    'install-key': () => installCorosyncKey(cluster),
+    'reload-key': reloadCorosync,
     'set-up': () => setUp(joining(), request.mayDestroy === true),
     'await-peers': () => awaitPeers(joining(), peers),
     'begin-use': () => finish(joining(), peers),

@@ -14,6 +14,8 @@ export type NodeStep =
   | 'renew-lock'
   | 'switch-tls'
   | 'connect'
+  | 'install-key'
+  | 'reload-key'
   | 'report'
   | 'survey'
   | 'survey-removal'
@@ -115,6 +117,9 @@ export interface Survey {
   readonly needsFileSystem?: boolean;
   /** Peers whose connections have to be made anew, with TLS or without. */
   readonly otherTls?: readonly string[];
+  readonly changesSecret?: boolean;
+  /** Corosync's, with the secret. */
+  readonly changesKey?: boolean;
   readonly standAlone?: readonly string[];
   readonly hold?: Hold | undefined;
   /** What it would change in Pacemaker's configuration for all, as the leader. */

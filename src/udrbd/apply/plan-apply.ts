@@ -152,11 +152,35 @@ function checkMount({ cluster: { name, mount, manager }, members, primary }: Sit
 }
 
 function checkTls({ members, leavers }: Situation): void {
-  const isRebuilt = leavers.length > 0 || members.some(({ isMoved, changesDisk }) => isMoved || changesDisk);
+  const isRebuilt =
+    leavers.length > 0 ||
+    members.some(({ isMoved, changesDisk, changesSecret }) => isMoved || changesDisk || changesSecret);
   if (isRebuilt && members.some(switchesTls))
     refuse(
-      "TLS cannot change together with nodes, addresses or disks. Run 'udrbd init --from' and 'udrbd apply' for each in turn.",
+      "TLS cannot change together with nodes, addresses, disks or the secret. Run 'udrbd init --from' and 'udrbd apply' for each in turn.",
     );
+}
+
+/** A node that runs on with the old secret would be cut off: by Corosync at once, and by DRBD at its next connect. */
+function checkSecret({ cluster, members, leavers }: Situation): void {
+  if (!members.some(({ changesSecret }) => changesSecret)) return;
+  const taking = names([...members, ...leavers]);
+  const absent = members
+    .flatMap(({ connected = [] }) => connected)
+    .find(({ name }) => !taking.includes(name));
+  if (absent !== undefined)
+    refuse(
+      `${absent.name} runs ${cluster.name}, and would keep the old secret. Let it take part, or take ${cluster.name} down there.`,
+    );
+  if (leavers.length > 0 && members.some(({ changesKey }) => changesKey))
+    refuse(
+      "Corosync's key cannot change while a node is removed. Apply --remove first, and then --new-secret.",
+    );
+}
+
+function keySteps({ members }: Situation): PlannedStep[] {
+  const changing = members.filter(({ changesKey }) => changesKey);
+  return [...each(changing, 'install-key'), ...each(changing, 'reload-key')];
 }
 
 /** One connection after the other, each back and in sync before the next. */
@@ -359,7 +383,15 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
   const [ofNodes, grown] = [nodeLines(situation), growth(situation, leader)];
   if (members.some(({ hold }) => hold !== undefined))
     return whileHeld(situation, leader, [...ofNodes, ...grown.lines]);
-  for (const check of [checkData, checkNames, checkMembership, checkMount, checkTls, checkService])
+  for (const check of [
+    checkData,
+    checkNames,
+    checkMembership,
+    checkMount,
+    checkTls,
+    checkSecret,
+    checkService,
+  ])
     check(situation);
   const ofUse = firstUse(situation, leader);
   const lines = [...ofNodes, ...fullSyncs(situation), ...ofUse, ...grown.lines];
@@ -377,7 +409,7 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
     setUp:
       ofNodes.length === 0
         ? syncSteps(members, leader)
-        : [...tlsSteps(situation), ...setUpSteps(situation, leader)],
+        : [...keySteps(situation), ...tlsSteps(situation), ...setUpSteps(situation, leader)],
     finish: [
       ...grown.steps,
       { node: leader.name, step: isBegun ? 'begin-use' : 'report', peers: names(members) },

@@ -88,6 +88,7 @@ function otherChanges(joining: Joining, setUp: SetUp): Change[] {
       'stop Pacemaker and Corosync meanwhile, with all that they run here',
     otherTls.length > 0 &&
       `connect to ${listed(otherTls)} anew, one at a time, ${cluster.tls === undefined ? 'without' : 'with'} TLS`,
+    setUp.changesKey && "replace Corosync's key, and reload Corosync",
     state === undefined && hold === undefined && `bring ${cluster.name} up`,
     ...(state === undefined || installation.installed === undefined ? [] : adjustments(cluster.name)),
   ];
@@ -168,6 +169,8 @@ export async function survey(joining: Joining): Promise<Survey> {
     needsFileSystem:
       cluster.mount !== undefined && (isEmptySource || (keepsDisk && needsFileSystem(joining, state))),
     otherTls: setUp.otherTls,
+    changesKey: setUp.changesKey,
+    changesSecret: (installation.installed?.cluster ?? cluster).secret !== cluster.secret,
     standAlone: cluster.nodes
       .filter((node) => state?.peers.some(({ id, isStandAlone }) => id === node.id && isStandAlone))
       .map(({ name }) => name),

@@ -26,6 +26,7 @@ export interface InitArguments {
   readonly scrub?: boolean;
   readonly backup?: string | false;
   readonly newCertificates?: boolean;
+  readonly newSecret?: boolean;
   readonly from?: string;
   readonly output?: string;
 }

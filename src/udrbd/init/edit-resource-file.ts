@@ -21,7 +21,7 @@ interface Placed extends Statement {
 }
 
 /** What the arguments of `init` decide, whatever was there. */
-const DECIDED = /^(on .*|address|disk|hosts)$/;
+const DECIDED = /^(on .*|address|disk|hosts|shared-secret)$/;
 const SET_BY_INIT = /^(shared-secret|tls|tls-(keyring|certificate|privkey))$/;
 
 function resourceOf(source: string): Placed {
@@ -141,7 +141,8 @@ export function withOption(text: string, given: string, cluster: Cluster): strin
   const isRemoval = /^[^=]+=$/.test(given);
   const { section, option } = namedOption(given);
   const { name } = option;
-  if (SET_BY_INIT.test(name)) throw new SetupError(`--option cannot set ${name}: init and its --tls do`);
+  if (SET_BY_INIT.test(name))
+    throw new SetupError(`--option cannot set ${name}: init does, with --new-secret and --tls`);
   const resource = resourceOf(toBytes(text));
   const sections = childrenOf(resource).filter((one) => keyOf(one) === `${section} {`);
   const present = [resource, ...sections].flatMap(childrenOf).filter((one) => keyOf(one) === name);

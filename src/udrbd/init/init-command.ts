@@ -11,6 +11,7 @@ import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder, TIME
 import { fileDifferences } from '../file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
 import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
+import { isSameResource } from '../join/stamps';
 import { defaultLogBytes, logBytesFor, logWarning } from '../log-size';
 import { isFromInit } from '../join-notes';
 import { asVersion } from '../manager-history';
@@ -49,7 +50,7 @@ function formerFile(file: string): ClusterFile {
 /** A change may replace an earlier version of its resource, and a rival one that has come too late. */
 function checkReplaceable(output: string, former: ClusterFile): void {
   if (!fs.existsSync(output)) return;
-  const [word, { name, secret, revision }] = [shellWord(output), former.cluster];
+  const [word, { name, revision }] = [shellWord(output), former.cluster];
   const refuse = (why: string): never => {
     throw new SetupError(`cannot write ${output}: ${why}`);
   };
@@ -57,7 +58,7 @@ function checkReplaceable(output: string, former: ClusterFile): void {
     refuse("it is the installed file, which 'udrbd apply' replaces. Give --output FILE in another folder.");
   checkSafe(output);
   const present = readCluster(output);
-  if (present.cluster.secret !== secret)
+  if (!isSameResource(present.cluster, former.cluster))
     refuse('it describes another resource. Choose another place with --output FILE.');
   if (isMadeFrom(former, present) || (present.cluster.revision <= revision && !isHandEdited(present))) return;
   refuse(
@@ -161,8 +162,12 @@ function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | un
   text = sealed(text, cluster, former);
   const found = clusterOfText(text, `the new file of ${cluster.name}`);
   refuseSizeOption(found, former && clusterOfText(former.text, cluster.name));
-  const outline = ({ nodes, tls }: Cluster): string =>
-    JSON.stringify([nodes.map((node) => [node.name, node.id, endpoint(node), node.disk]).sort(), tls?.key]);
+  const outline = ({ nodes, tls, secret }: Cluster): string =>
+    JSON.stringify([
+      nodes.map((node) => [node.name, node.id, endpoint(node), node.disk]).sort(),
+      tls?.key,
+      secret,
+    ]);
   if (outline(found.cluster) === outline(cluster)) return text;
   throw new SetupError(
     `the edits in ${given.from} override this change. Make it by hand there, and run 'udrbd apply' with that file.`,
@@ -189,6 +194,7 @@ async function init(typed: InitArguments): Promise<void> {
   const isChange = from !== undefined && (given.name === undefined || given.name === model?.name);
   if (!isChange && given.newCertificates === true)
     throw new SetupError('--new-certificates needs --from FILE');
+  if (!isChange && given.newSecret === true) throw new SetupError('--new-secret needs --from FILE');
   const former = isChange ? formerFile(from) : undefined;
   const place = resourceFolder(mainConfigFile());
   const planned =
@@ -262,7 +268,10 @@ export function initCommand(): Command {
         'an option of drbd.conf, such as max-buffers=8000; NAME= takes it out',
       ),
     )
-    .option('--tls', 'encrypt replication; creates a certificate authority and certificates')
+    .option(
+      '--tls',
+      'encrypt with certificates in place of the shared secret; creates them and their authority',
+    )
     .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days (the default)")
     .option('--no-scrub', 'turn it off')
     .option(
@@ -276,6 +285,7 @@ export function initCommand(): Command {
       '--from <file>',
       'start from this file of an earlier init, or installed resource: to change it, or for another resource on its nodes',
     )
+    .option('--new-secret', 'with --from: replace the shared secret; the resource stays in use')
     .option('--new-certificates', 'with --from: replace the certificate authority and all certificates')
     .addOption(repeated('--remove <host>', 'with --from: a node that is gone for good'))
     .option('--output <file>', 'the file to write, or - for standard output (default: NAME.res)')

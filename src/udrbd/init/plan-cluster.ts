@@ -4,6 +4,7 @@ import net from 'node:net';
 import path from 'node:path';
 import { sameHost } from '../../config/host-names';
 import { type Cluster, type ClusterNode, diskfulNodes, listed, MAX_PEERS, type TlsFiles } from '../cluster';
+import { deviceStamp } from '../join/stamps';
 import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import {
@@ -116,6 +117,9 @@ function checkLayout(cluster: Cluster): void {
     );
 }
 
+/** 60 characters; DRBD takes 63. */
+const newSecret = (): string => randomBytes(30).toString('hex');
+
 const tlsFiles = (folder: string, name: string): TlsFiles => ({
   authority: path.join(folder, `${name}.ca.pem`),
   certificate: path.join(folder, `${name}.node.pem`),
@@ -168,8 +172,7 @@ export function newCluster(
   const name = resourceName(given.name ?? refuse('the resource needs a name: udrbd init r0 --node ...'));
   const empty: Cluster = {
     name,
-    // 60 characters; DRBD takes 63.
-    secret: randomBytes(30).toString('hex'),
+    secret: newSecret(),
     tls: given.tls === true ? tlsFiles(folder, name) : undefined,
     timeouts: given.manager === undefined ? undefined : 'short',
     ...{
@@ -215,7 +218,15 @@ export function changedCluster(given: InitArguments, before: Cluster, folder = '
     if (String(given[option] ?? '') !== '')
       refuse(`--${option} cannot be changed while ${before.name} runs. ${setUpAnew(before)}`);
   const tls = before.tls ?? (given.tls === true ? tlsFiles(folder, before.name) : undefined);
-  const cluster = changed(given, { ...before, tls }, before.nodes[0] ?? refuse(`${given.from} has no nodes`));
+  const renewed = given.newSecret === true && {
+    secret: newSecret(),
+    identity: deviceStamp(before).toString(16).padStart(16, '0'),
+  };
+  const cluster = changed(
+    given,
+    { ...before, tls, ...renewed },
+    before.nodes[0] ?? refuse(`${given.from} has no nodes`),
+  );
   if ((cluster.size ?? 0) < (before.size ?? 0)) refuse('--size cannot make the disks smaller');
   const [had, kept] = [
     diskfulNodes(before),

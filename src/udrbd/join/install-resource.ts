@@ -18,13 +18,13 @@ import {
   loadFile,
   mainConfigFile,
   readCluster,
-  setUpAnew,
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { refuseSizeOption } from '../size-option';
 import { type Joining } from './joining';
 import { checkSafe, putFile, readIfThere, withCopies } from './put-file';
+import { isSameResource } from './stamps';
 
 export interface Installation {
   readonly target: string;
@@ -60,20 +60,20 @@ export function companion(
 }
 
 function refuseOtherResource(joining: Joining, target: string, installed: ClusterFile): void {
-  const [{ cluster }, { name, secret }] = [joining, installed.cluster];
+  const [{ cluster }, { name }] = [joining, installed.cluster];
+  if (isSameResource(cluster, installed.cluster)) return;
   const isRelated =
     [joining.text, installed.text].every(hasHistory) &&
     (isMadeFrom(joining, installed) || isMadeFrom(installed, joining));
-  if (name === cluster.name && secret !== cluster.secret && isRelated)
+  if (name === cluster.name && isRelated)
     throw new SetupError(
-      `the shared-secret was edited in this file or in ${target}. It marks the disks of ${name}, and cannot be changed: undo the edit. For a new one: ${setUpAnew(cluster)}`,
+      `the shared-secret was edited in this file or in ${target}. It marks the disks of ${name}: undo the edit. To replace it while ${name} runs: udrbd init --from ${name} --new-secret`,
     );
-  if (name !== cluster.name || secret !== cluster.secret)
-    throw new SetupError(
-      `${target} differs from this file: it has another ${name === cluster.name ? 'shared-secret' : 'resource'}. ` +
-        "Every node needs a copy of the same file, from one run of 'udrbd init'.\n" +
-        `If the installed one is wrong, run 'udrbd remove --here ${name}' on this node, which keeps the data.`,
-    );
+  throw new SetupError(
+    `${target} differs from this file: it has another ${name === cluster.name ? 'shared-secret' : 'resource'}. ` +
+      "Every node needs a copy of the same file, from one run of 'udrbd init'.\n" +
+      `If the installed one is wrong, run 'udrbd remove --here ${name}' on this node, which keeps the data.`,
+  );
 }
 
 /** The file was not made from the installed one, so it would undo somebody's change. */

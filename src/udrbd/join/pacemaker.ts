@@ -97,12 +97,30 @@ export function holdOn(
 
 export const resourcesFile = ({ name }: Cluster): string => besides(installedFile(name), '.crm');
 
+const corosyncKey = ({ name, secret = '' }: Cluster): Buffer =>
+  Buffer.from(hkdfSync('sha256', secret, name, 'corosync authkey', KEY_BYTES));
+
+/** Corosync's key comes from the secret of `before`, which `cluster` replaces. A key of the administrator's own stays. */
+export function changesCorosyncKey(cluster: Cluster, before: Cluster | undefined): boolean {
+  if (before === undefined || before.secret === cluster.secret) return false;
+  if (cluster.manager !== 'pacemaker' || membership(cluster) !== 'ours') return false;
+  const present = readIfThere(AUTHKEY);
+  return [before, cluster].some((one) => present?.equals(corosyncKey(one)));
+}
+export const hasCorosyncKey = (cluster: Cluster): boolean =>
+  readIfThere(AUTHKEY)?.equals(corosyncKey(cluster)) === true;
+
+export const installCorosyncKey = (cluster: Cluster): void => void putFile(AUTHKEY, corosyncKey(cluster));
+/** All nodes read their files, and change to the new key together. So all must have it by now. */
+export function reloadCorosync(): void {
+  if (isActive('corosync')) run('corosync-cfgtool', '-R');
+}
+
 function enterCluster(cluster: Cluster, corosync: string): Action {
   const text = `stop Pacemaker and Corosync, and write ${COROSYNC} and ${AUTHKEY} for the cluster udrbd-${cluster.name}`;
   const enter = (): void => {
     run('systemctl', 'stop', 'pacemaker', 'corosync');
-    const key = hkdfSync('sha256', cluster.secret ?? '', cluster.name, 'corosync authkey', KEY_BYTES);
-    putFile(AUTHKEY, Buffer.from(key));
+    installCorosyncKey(cluster);
     putFile(COROSYNC, corosync, 0o644);
   };
   return { text, run: enter };

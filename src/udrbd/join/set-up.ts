@@ -7,7 +7,7 @@ import { type Action } from './action';
 import { checkOwnAddress } from './check-peers';
 import { install, type Installation, planInstallation } from './install-resource';
 import { type Joining } from './joining';
-import { holdOn, stopOwnCluster } from './pacemaker';
+import { changesCorosyncKey, hasCorosyncKey, holdOn, stopOwnCluster } from './pacemaker';
 import { type DiskPlan, planDisk } from './plan-disk';
 import { prepareDisk } from './prepare-disk';
 import { run } from './programs';
@@ -31,6 +31,7 @@ export interface SetUp {
   readonly hold: Hold | undefined;
   /** Peers whose connections have to be made anew, with TLS or without. */
   readonly otherTls: readonly string[];
+  readonly changesKey: boolean;
   readonly carryOut: () => void;
 }
 
@@ -65,11 +66,16 @@ export async function planSetUp(
   const services = planServices(joining, { isStarting, isMoved });
   const hold = holdOn(joining, { isStarting, isUp: state !== undefined });
   const otherTls = peersWithOtherTls(joining, state);
+  const changesKey = changesCorosyncKey(cluster, installation.installed?.cluster);
   const carryOut = (): void => {
     if (hold !== undefined) throw new SetupError(`${hold.reason}. First run: ${hold.command}`);
     if (otherTls.length > 0)
       throw new SetupError(
         `TLS changes only on a new connection. 'udrbd apply' renews one at a time; or run 'drbdadm disconnect ${cluster.name}' first.`,
+      );
+    if (changesKey && !hasCorosyncKey(cluster))
+      throw new SetupError(
+        "a new secret also replaces Corosync's key, and all nodes have to do that at once. Use 'udrbd apply' for this change.",
       );
     const proven = provenEmpty(joining, disk, joining.hasSource === true || state?.hasGoodData === true);
     writeMark(mark);
@@ -83,5 +89,16 @@ export async function planSetUp(
     missingUnitNotes(cluster);
     fs.rmSync(mark);
   };
-  return { state, installation, disk, services, isMoved, wasInterrupted, hold, otherTls, carryOut };
+  return {
+    state,
+    installation,
+    disk,
+    services,
+    isMoved,
+    wasInterrupted,
+    hold,
+    otherTls,
+    changesKey,
+    carryOut,
+  };
 }

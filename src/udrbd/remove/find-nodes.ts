@@ -5,6 +5,7 @@ import { type Outcome } from '../apply/node-messages';
 import { askNode } from '../apply/reach-node';
 import { type Cluster, listed } from '../cluster';
 import { type ClusterFile, clusterOfText, thisNodeName } from '../read-cluster';
+import { isSameResource } from '../join/stamps';
 import { SetupError } from '../setup-error';
 
 interface Found extends Outcome {
@@ -26,9 +27,10 @@ async function find(node: string, text: string): Promise<Found> {
   };
 }
 
-function refuseOthers({ name, secret }: Cluster, found: readonly Found[]): void {
+function refuseOthers(cluster: Cluster, found: readonly Found[]): void {
+  const { name } = cluster;
   const others = found.filter(
-    ({ installed }) => installed !== undefined && installed.cluster.secret !== secret,
+    ({ installed }) => installed !== undefined && !isSameResource(installed.cluster, cluster),
   );
   if (others.length > 0)
     throw new SetupError(

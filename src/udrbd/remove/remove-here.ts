@@ -24,7 +24,7 @@ import { wipeData, wipeMetaData } from '../join/prepare-disk';
 import { ask, run } from '../join/programs';
 import { checkSafe, putFile, readIfThere, removeFiles } from '../join/put-file';
 import { connectedPeers, resourceState, type ResourceState } from '../join/resource-state';
-import { deviceStamp } from '../join/stamps';
+import { deviceStamp, isSameResource } from '../join/stamps';
 import { disableBackupTimer } from '../join/backup-timer';
 import { disableScrubTimer } from '../join/services';
 import { UNFINISHED } from '../join/set-up';
@@ -46,13 +46,13 @@ interface Installed extends ClusterFile {
   readonly me: ClusterNode | undefined;
 }
 
-/** Undefined if this node does not have the resource; one of the same name and another secret is not it. */
-function installedAs({ name, secret }: Cluster): Installed | undefined {
-  const file = installedFile(name);
+/** Undefined if this node does not have the resource; one of the same name from another run of `init` is not it. */
+function installedAs(wanted: Cluster): Installed | undefined {
+  const file = installedFile(wanted.name);
   if (!fs.existsSync(file)) return undefined;
   checkSafe(file);
   const { cluster, text } = readCluster(file);
-  if (cluster.name !== name || cluster.secret !== secret) return undefined;
+  if (!isSameResource(cluster, wanted)) return undefined;
   if (!isFromInit(text)) throw new SetupError(`${file} was not written by 'udrbd init'. Use drbdadm for it.`);
   return { file, cluster, text, me: cluster.nodes.find((node) => sameHost(node.name, thisNodeName())) };
 }
