@@ -76,6 +76,12 @@ groups:
         annotations:
           summary: '{{ $labels.name }}: no good backup of volume {{ $labels.volume }} for two nights'
           description: "On no host has 'udrbd backup' succeeded since. Of the nightly timer, 'journalctl -u drbd-backup@{{ $labels.name }}' says why. After a one-time backup, delete its record in /var/lib/drbd/backups."
+      - alert: DrbdCertificateExpires
+        expr: udrbd_resource_problem{problem="certificate-expires"} == 1
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: a certificate expires soon, or has expired'
+          description: "After that the nodes cannot connect again. 'drbdadm why {{ $labels.name }}' names the file and the date."
       - alert: DrbdPeerGone
         expr: drbd_connection_state{drbd_connection_state="Connected"} == 0
         for: 5m

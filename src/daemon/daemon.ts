@@ -28,6 +28,7 @@ import { FaultParameters, FaultyDisks } from './disk/fault-injection';
 import { LostFiles } from './disk/lost-files';
 import { rememberMovedMetaData } from './disk/moved-meta-data';
 import { InputQueue } from './network/input-queue';
+import { withCertificates } from './network/resource-certificates';
 import { LabFailures } from './lab-failures/lab-failures';
 import { yieldProcessor } from '../system/processes';
 import { EventLoopSpin, readPollWindow } from './process/event-loop-spin';
@@ -134,7 +135,9 @@ export class Daemon {
           return longTurns.during('reporting the state of resources', () => host.snapshots(scope));
         },
         facts: (resource) =>
-          votes.withProblems(withBlockDevices(host, host.facts(resource), blockDevices, missing)),
+          votes.withProblems(
+            withBlockDevices(host, withCertificates(host, host.facts(resource)), blockDevices, missing),
+          ),
         openers: () => host.openers(),
         fileSpace: () => ports.files.space(),
         // Events that nobody reads are not made.

@@ -41,6 +41,9 @@ const c = {
   updateKey: withNumber('SSL_key_update'),
   errorKind: withNumber('SSL_get_error'),
   verifyResult: cFunction<[Address]>('long SSL_get_verify_result(uintptr_t)'),
+  peerCertificate: cFunction<[Address]>('uintptr_t SSL_get0_peer_certificate(uintptr_t)'),
+  encode: cFunction<[Address, BigUint64Array]>('int i2d_X509(uintptr_t, void *)'),
+  release: cFunction<[bigint, null, number]>('void CRYPTO_free(uintptr_t, void *, int)'),
   clearErrors: cFunction<[]>('void ERR_clear_error()'),
   firstError: cFunction<[]>('unsigned long ERR_get_error()'),
   errorText: cFunction<[number]>('uintptr_t ERR_reason_error_string(unsigned long)'),
@@ -233,6 +236,18 @@ export class TlsSession {
     }
     if (c.write(this.ssl, bytes, length) !== length) this.fail();
     this.sendOutput();
+  }
+
+  /** In DER. */
+  peerCertificate(): Uint8Array | undefined {
+    const certificate = c.peerCertificate(this.ssl);
+    const place = new BigUint64Array(1);
+    const length = certificate === 0 ? 0 : c.encode(certificate, place);
+    const [address = 0n] = place;
+    if (length <= 0) return undefined;
+    const bytes = new Uint8Array(ffi().view(address, length)).slice();
+    c.release(address, null, 0);
+    return bytes;
   }
 
   /** Tells the peer that nothing follows. */

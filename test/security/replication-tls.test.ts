@@ -159,6 +159,28 @@ withOpenssl.each([
   await cluster.untilDisks(0, 'UpToDate/UpToDate');
 });
 
+withOpenssl('a certificate that is put right on disk ends the refusal, without a command', async () => {
+  const [cert, key] = ['cert', 'key'].map((kind) => path.join(folder, 'ours', `renewed-${kind}.pem`)) as [
+    string,
+    string,
+  ];
+  const install = (name: string): void => {
+    fs.copyFileSync(path.join(folder, 'ours', `${name}-cert.pem`), cert);
+    fs.copyFileSync(path.join(folder, 'ours', `${name}-key.pem`), key);
+  };
+  install('other');
+  const logged = cluster.log(0).length;
+  await reconnectWith(...flags('ours', 'renewed'));
+  await until('it is refused', () => cluster.log(0).slice(logged).includes('hostname mismatch'));
+  install('both');
+  await until('it is let in', isConnected);
+  await cluster.untilDisks(0, 'UpToDate/UpToDate');
+
+  fs.rmSync(key);
+  expect((await cluster.ask(1, 'drbdd', '--reload')).stderr).toContain('could not connect to alpha again');
+  install('both');
+});
+
 withOpenssl('keys that cannot be used are refused before anything is connected', async () => {
   await cluster.run(1, 'drbdadm', 'disconnect', 'r0');
   const set = async (option: string): Promise<string> =>

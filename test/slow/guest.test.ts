@@ -99,7 +99,14 @@ withGuest(
       const address = '127.0.0.50';
       const port = await freePort(address);
       const start = (index: number): Promise<string> =>
-        cluster.run(index, 'env', `UDRBD_NBD_LISTEN=${address}:${port}`, 'drbdd', '-d');
+        cluster.run(
+          index,
+          'env',
+          `UDRBD_NBD_LISTEN=${address}:${port}`,
+          'UDRBD_NBD_ALLOW=127.0.0.0/8',
+          'drbdd',
+          '-d',
+        );
       await start(0);
       await start(1);
       await makeReady(cluster.lab);

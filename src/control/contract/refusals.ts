@@ -130,6 +130,13 @@ export interface ConnectAttemptFacts {
   readonly discardMyData: boolean;
 }
 
+/** A certificate that this node shows, or the authority that has signed it. Milliseconds since 1970. */
+export interface CertificateFacts {
+  readonly file: string;
+  readonly from: number;
+  readonly until: number;
+}
+
 /** Only reasons whose cause has not ended, as far as this node can tell. */
 export interface ResourceFacts {
   readonly name: string;
@@ -137,6 +144,7 @@ export interface ResourceFacts {
   readonly violation?: string;
   /** Why its votes for quorum are not stored, or were not read. */
   readonly voteProblem?: string;
+  readonly certificates?: readonly CertificateFacts[];
   readonly volumes: readonly VolumeFacts[];
   readonly connections: readonly { readonly peerNodeId: number; readonly refusal: ConnectionRefusal }[];
   readonly attempts?: readonly ConnectAttemptFacts[];

@@ -365,6 +365,7 @@ export const serverMessageSchema: Schema = {
       name: text,
       'violation?': text,
       'voteProblem?': text,
+      'certificates?': list(object({ file: text, from: whole, until: whole })),
       volumes: list(
         object({
           volume: count,

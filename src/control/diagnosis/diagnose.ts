@@ -1,5 +1,6 @@
 /** All that is to say about a resource on its host, worst first. */
 import { badBlockFindings } from './bad-blocks';
+import { certificateFindings } from './certificates';
 import { drbdadm } from './commands';
 import { driftFindings } from './configuration-drift';
 import { connectionFindings } from './connections';
@@ -37,6 +38,7 @@ export function diagnose(subject: Case): readonly Finding[] {
     ...divergenceFindings(subject),
     ...driftFindings(subject),
     ...connectionFindings(subject),
+    ...certificateFindings(subject),
     ...resyncFindings(subject),
     ...badBlockFindings(subject),
     ...scrubFindings(subject),

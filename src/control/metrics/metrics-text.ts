@@ -72,6 +72,11 @@ const descriptions = {
   udrbd_scrub_found_blocks: ['gauge', 'Damaged blocks that the last whole scrub on this node found'],
   udrbd_scrub_damaged_blocks: ['gauge', 'Blocks that scrubs on any node have found, and not seen repaired'],
   udrbd_scrub_repaired_blocks_total: ['counter', 'Blocks that scrubs on this node have repaired'],
+  udrbd_connection_encrypted: ['gauge', '1 while the link to the peer is encrypted'],
+  udrbd_certificate_expiry_timestamp_seconds: [
+    'gauge',
+    'When the first certificate expires that this node needs',
+  ],
   udrbd_resource_problem: ['gauge', "1 for each problem that 'drbdadm why' explains"],
 } as const;
 type Name = keyof typeof descriptions;
@@ -117,6 +122,8 @@ export class MetricsText {
       if (backup !== undefined)
         this.put('udrbd_backup_last_success_timestamp_seconds', ofDevice, backup / 1000);
     }
+    const expiry = Math.min(...(facts?.certificates ?? []).map(({ until }) => until));
+    if (expiry < Infinity) this.put('udrbd_certificate_expiry_timestamp_seconds', labels, expiry / 1000);
     for (const problem of new Set(findings.map(({ id }) => id)))
       this.put('udrbd_resource_problem', labelsOf({ name, problem }), 1);
   }
@@ -133,10 +140,11 @@ export class MetricsText {
 
   private connection(
     resource: string,
-    { name, peerNodeId, info, statistics, peerDevices }: ConnectionSnapshot,
+    { name, peerNodeId, info, encryption, statistics, peerDevices }: ConnectionSnapshot,
   ): void {
     const labels = labelsOf({ name: resource, conn_name: name, peer_node_id: peerNodeId });
     this.oneOf('drbd_connection_state', labels, ConnectionState, info.connection, connectionStateName);
+    this.put('udrbd_connection_encrypted', labels, encryption !== undefined);
     this.put('drbd_connection_congested', labels, statistics?.congested ?? false);
     this.put('drbd_connection_apinflight_bytes', labels, (statistics?.apInFlight ?? 0) * SECTOR);
     this.put('drbd_connection_rsinflight_bytes', labels, (statistics?.rsInFlight ?? 0) * SECTOR);

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { type FileSpace } from '../../control/diagnosis/disk-space';
-import { errorCode } from '../../control/program/system-error';
+import { errorCode, errorText } from '../../control/program/system-error';
 import {
   type Disk,
   type DiskOpenFailure,
@@ -27,6 +27,7 @@ import { errnoOf } from '../os-error';
 import { ThreadShare } from './thread-share';
 
 const [open, close, fstat] = [promisify(fs.open), promisify(fs.close), promisify(fs.fstat)];
+const fchmod = promisify(fs.fchmod);
 const { O_RDWR, O_EXCL, O_DIRECT, O_NOATIME } = fs.constants;
 const CLAIMED: DiskOpenFailure = { kind: 'claimed' };
 
@@ -165,6 +166,7 @@ export class FileDisks implements Disks {
     this.held.set(identity, held);
     held.users++;
     const claimed = await held.opening;
+    if (!('kind' in claimed)) await this.keepOthersOut(path, claimed);
     const forget = 'kind' in claimed ? undefined : await this.keeping?.keep(path, claimed.fd);
     const release = async (): Promise<void> => {
       forget?.();
@@ -180,6 +182,19 @@ export class FileDisks implements Disks {
       'kind' in claimed ? claimed : await this.use(path, held, claimed, release).catch(failureOf);
     if ('kind' in result) await release();
     return result;
+  }
+
+  /** `truncate` and `fallocate` make files that every user can read, past all permissions of the file system on the volume. */
+  private async keepOthersOut(path: string, { fd, stat }: Claimed): Promise<void> {
+    if (!stat.isFile() || (stat.mode & 0o006) === 0) return;
+    await fchmod(fd, stat.mode & 0o770).then(
+      () => this.log?.write('notice', `disk ${path}: every user had access to it; that is taken away`),
+      (error: unknown) =>
+        this.log?.write(
+          'warning',
+          `disk ${path}: every user has access to it: run chmod o= on it (${errorText(error)})`,
+        ),
+    );
   }
 
   private async use(

@@ -12,7 +12,7 @@ import { type InputQueue } from '../network/input-queue';
 import { type BlockDevices, type InheritedBlockDevice } from '../block-device/block-devices';
 import { AllDevices, SingleDevice } from '../nbd/device-directory';
 import { type KeptSocket, NbdServer } from '../nbd/nbd-server';
-import { type NetworkSettings, warningOf } from '../nbd/network-settings';
+import { type NetworkSettings, warningOf, whyNotServed } from '../nbd/network-settings';
 import { type OwnDevices } from '../disk/stacked-disks';
 import { type KeptDescriptors } from '../restart/supervisor-link';
 
@@ -55,6 +55,8 @@ export class DeviceExports implements ExportListener {
 
   /** Serves all devices on a TCP address. */
   listenTcp(settings: NetworkSettings): void {
+    const refusal = whyNotServed(settings);
+    if (refusal !== undefined) return this.log.write('error', `drbd: ${refusal}`);
     this.networkSettings = settings;
     const { host, port, readOnly, allowed, tls } = settings;
     const warning = warningOf(settings);

@@ -6,7 +6,7 @@ import { type Environment, readTlsSettings, type TlsKeys } from './tls-settings'
 export interface NetworkSettings {
   readonly host: string;
   readonly port: number;
-  /** Undefined: everybody. */
+  /** Undefined: everybody whom TLS accepts. */
   readonly allowed: net.BlockList | undefined;
   readonly readOnly: boolean;
   /** Nobody is served without it. */
@@ -67,12 +67,20 @@ export function isAllowed(
   return allowed.check(plain, net.isIPv6(plain) ? 'ipv6' : 'ipv4');
 }
 
-/** What an administrator should know of how open this is; undefined if there is nothing to say. */
-export function warningOf({ host, port, allowed, readOnly, tls }: NetworkSettings): string | undefined {
-  if (tls !== undefined) return undefined;
-  const who = allowed === undefined ? 'whoever reaches it' : 'any client in UDRBD_NBD_ALLOW';
+/** Why nobody is served; undefined if the settings say who may connect. */
+export function whyNotServed({ host, port, allowed, tls }: NetworkSettings): string | undefined {
+  if (tls !== undefined || allowed !== undefined) return undefined;
   return (
-    `NBD on ${host}:${port} lets ${who} read${readOnly ? '' : ' and write'} all devices, without encryption ` +
+    `NBD is not served on ${host}:${port}, since anyone who reaches it could use all volumes. ` +
+    'Set UDRBD_NBD_TLS_CERTIFICATES or UDRBD_NBD_TLS_PSK, or list the clients in UDRBD_NBD_ALLOW'
+  );
+}
+
+/** What an administrator should know of how open this is; undefined if there is nothing to say. */
+export function warningOf({ host, port, readOnly, tls }: NetworkSettings): string | undefined {
+  if (tls !== undefined) return undefined;
+  return (
+    `NBD on ${host}:${port} lets any client in UDRBD_NBD_ALLOW read${readOnly ? '' : ' and write'} all devices, without encryption ` +
     'or authentication: set UDRBD_NBD_TLS_CERTIFICATES or UDRBD_NBD_TLS_PSK'
   );
 }

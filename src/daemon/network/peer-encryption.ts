@@ -6,6 +6,7 @@ import { keyFromSecret } from '../../control/channel/secret-key';
 import { errorMessage, errorText } from '../../control/program/system-error';
 import { type ByteStream, type Encryption, type EncryptionWaiter, type KeyFiles } from '../../engine/ports';
 import { certificatesOf, type Credentials } from '../../system/tls-session';
+import { noteOwnCertificates, notePeerCertificate } from './certificate-dates';
 import { type InputQueue } from './input-queue';
 import { revocationLists } from './revocation-lists';
 import { TlsStream } from './tls-stream';
@@ -41,6 +42,7 @@ function checkedKeys(files: KeyFiles, pems: Pems, keyMode: number): tls.SecureCo
   };
   if ((keyMode & 0o004) !== 0)
     throw new Error(`tls-privkey: every user can read ${files.privateKey}: make it private with chmod o-r`);
+  noteOwnCertificates(files, pems);
   return keys;
 }
 
@@ -107,7 +109,11 @@ export function encryptStream(
   };
   const timer = queue.after(encryption.timeout, { onTimer: () => giveUp('no answer in time') });
   stream.listen(early, {
-    onSecure: () => end(() => waiter.onEncrypted(stream)),
+    onSecure: (certificate) => {
+      if (certificate !== undefined && 'peerName' in encryption)
+        notePeerCertificate(encryption, encryption.peerName, certificate);
+      end(() => waiter.onEncrypted(stream));
+    },
     onFailed: (error) => {
       const isWrongSecret = 'secret' in encryption && error?.isWrongKey === true;
       end(() => waiter.onNotEncrypted(error?.message ?? 'the peer closed the connection', isWrongSecret));

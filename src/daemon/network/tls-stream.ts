@@ -13,7 +13,8 @@ import { ReceiveMemory, slabPool } from './receive-memory';
 import { EAGER, LARGE, RoundTiming } from './round-timing';
 
 export interface HandshakeWaiter {
-  onSecure(): void;
+  /** The certificate is in DER. */
+  onSecure(peerCertificate: Uint8Array | undefined): void;
   /** The stream is gone. Without an error, the peer has closed it. */
   onFailed(error?: TlsError): void;
 }
@@ -102,7 +103,7 @@ export class TlsStream implements ByteStream, StreamReceiver, RoundEnd {
     const { handshake } = this;
     this.handshake = undefined;
     this.below.pauseReading();
-    handshake?.onSecure();
+    handshake?.onSecure(session.peerCertificate());
   }
   private guarded(work: () => void): void {
     try {

@@ -13,6 +13,7 @@ import {
   whyNotNow,
 } from '../../engine/restart/leave-cluster';
 import { whyNotResumable } from '../../engine/restart/resource-record';
+import { whyNoReconnect } from '../network/resource-certificates';
 import { FewAtATime } from './few-at-a-time';
 import { inEngine, type Parts } from './parts';
 import { type FormerHost, type HostRecord, hostRecordOf, type Records } from './records';
@@ -42,7 +43,7 @@ export function reloadObstacle({ host, votes }: Parts): Refusal | undefined {
   const snapshots = host.snapshots();
   const find = (whyNot: (snapshot: ResourceSnapshot) => string | undefined): string | undefined =>
     firstOf(snapshots.map((snapshot) => whyNot(snapshot)?.replace(/^/, () => cannot(snapshot.name, ''))));
-  const lasting = find(whyNotResumable);
+  const lasting = find(whyNotResumable) ?? find(({ name }) => whyNoReconnect(host, name));
   const reason = lasting ?? find(whyNotNow);
   return reason === undefined ? undefined : { reason, isWorthWaiting: lasting === undefined };
 }

@@ -86,7 +86,11 @@ function reviewConnection(resource: Resource, net: OptionList): readonly Diagnos
     );
   if (secret !== undefined && digest === undefined)
     found.push(
-      warning('secret-without-digest', secret.origin, 'shared-secret has no effect without cram-hmac-alg'),
+      warning(
+        'secret-without-digest',
+        secret.origin,
+        'without cram-hmac-alg, the shared-secret is not checked for a peer that cannot encrypt',
+      ),
     );
   const primaries = setting(net, 'allow-two-primaries');
   const fencing = setting(net, 'fencing');

@@ -1,9 +1,9 @@
 /** What `why` says, as text. */
 import { type JournalEntry } from '../../control/contract/journal';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
+import { type LinkEncryption, type ResourceSnapshot } from '../../control/contract/snapshot';
 import { eventWords } from '../../control/diagnosis/event-words';
 import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { type Finding, type Step } from '../../control/diagnosis/finding';
+import { type Finding, isConnected, listed, peerName, type Step } from '../../control/diagnosis/finding';
 import { type HostState } from '../../control/diagnosis/host-state';
 
 const EVENTS = 12;
@@ -92,11 +92,32 @@ function devicesText({ facts }: HostState): string {
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
+const ENCRYPTIONS: Readonly<Record<LinkEncryption | 'none', string>> = {
+  'shared-secret': 'Encrypted with the shared-secret',
+  certificates: 'Encrypted with certificates',
+  proxies: 'Encrypted between the proxies',
+  none: 'Not encrypted',
+};
+
+/** Nothing for a resource that has no means to encrypt: `check` says that. */
+function linksText({ resource }: HostState): string {
+  const links = resource?.connections.filter(isConnected) ?? [];
+  if (!links.some(({ encryption, options }) => encryption ?? options['cram-hmac-alg'])) return '';
+  const kinds = Map.groupBy(
+    links,
+    ({ encryption, options }) => encryption ?? (options.tls === true ? 'certificates' : 'none'),
+  );
+  const lines = [...kinds].map(
+    ([kind, some]) => `${ENCRYPTIONS[kind]}: replication with ${printable(listed(some.map(peerName)))}.\n`,
+  );
+  return `\n${lines.join('')}`;
+}
+
 export function whyText(state: HostState, columns: number): string {
   const { name, host, events, resource } = state;
   const findings = diagnoseHost(state);
   const title = `${name} on ${host}:`;
-  const rest = devicesText(state) + eventsText(events, resource, columns);
+  const rest = devicesText(state) + linksText(state) + eventsText(events, resource, columns);
   if (findings.length === 0) return `${title} all is as it should be.\n${rest}`;
   const texts = findings.map((finding) => findingText(finding, host, columns));
   return `${title}\n\n${texts.join('\n')}${rest}`;

@@ -1,5 +1,5 @@
 /** A backup that a program reads from the NBD exports, in any order and as often as it likes. */
-import { exitOf, type Started, startProgram } from '../../control/program/run-to-end';
+import { exitOf, type Started } from '../../control/program/run-to-end';
 import {
   dirtyBitmap,
   type ImageFacts,
@@ -13,6 +13,7 @@ import { whileDisksHaveRoom } from './disk-reserve';
 import { Memory } from './memory';
 import { type Moment, newCheckpoint, NO_CHECKPOINT, type Wishes } from './moment';
 import { NbdPipeline } from './nbd-pipeline';
+import { startPrivately } from './private-program';
 import { type Subject } from './subject';
 
 /** Milliseconds between SIGTERM and SIGKILL. */
@@ -107,7 +108,7 @@ export class ToProgram implements Destination {
     for (const image of images) this.offerChanges(image);
     const env = { ...process.env, ...this.variables };
     const problem = await whileDisksHaveRoom(this.subject, () =>
-      exitOf((this.running = startProgram([this.name, ...this.words], { stdio: 'inherit', env }))),
+      exitOf((this.running = startPrivately([this.name, ...this.words], { stdio: 'inherit', env }))),
     );
     if (problem !== undefined) throw new SetupError(`${this.name} ${problem}`);
     if (this.options.unchecked !== true) for (const image of images) await this.checkRead(image);

@@ -1,7 +1,7 @@
 /** A backup as one stream of bytes: on standard output, or on the standard input of a program. */
 import fs from 'node:fs';
 import net from 'node:net';
-import { exitOf, startProgram } from '../../control/program/run-to-end';
+import { exitOf } from '../../control/program/run-to-end';
 import { errorCode, errorText } from '../../control/program/system-error';
 import { isTerminal } from '../../control/program/terminal';
 import { openPipe } from '../../system/descriptors';
@@ -17,6 +17,7 @@ import { type Range } from './nbd-pipeline';
 import { PIECE, piecesOf, ZEROS } from './pieces';
 import { type ImageSink, readImage, readSummed } from './read-image';
 import { imageName, SECTOR, type Subject } from './subject';
+import { startPrivately } from './private-program';
 
 /**
  * The first byte goes alone, and whole sectors follow. So the length of the stream is a multiple of SECTOR only when the
@@ -182,7 +183,7 @@ export class ToPipe implements Destination {
   }
   async read(moment: Moment): Promise<void> {
     const { reading, writing } = openPipe();
-    const child = startProgram(this.command, { stdio: [reading, 'inherit', 'inherit'], detached: true });
+    const child = startPrivately(this.command, { stdio: [reading, 'inherit', 'inherit'], detached: true });
     fs.closeSync(reading);
     const exit = exitOf(child);
     const early = exit.then((problem) => {

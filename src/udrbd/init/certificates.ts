@@ -1,5 +1,5 @@
 /** An authority for one resource and a certificate for each of its nodes, made by openssl(1); by the suffix of each file. */
-import { generateKeyPairSync, randomBytes } from 'node:crypto';
+import { generateKeyPairSync } from 'node:crypto';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -12,11 +12,23 @@ import { SetupError } from '../setup-error';
 /** Not matched by `NAME.*`: no node needs the key of the authority. */
 export const AUTHORITY_KEY = '-ca.key';
 export const AUTHORITY = '.ca.pem';
-const DAYS = '7300';
+/** Since 1970, so that a node whose clock has lost the time still connects. Only `openssl ca` can backdate in all versions. */
+const SIGN =
+  'ca -batch -notext -config config -in request -days 7300 -startdate 700101000000Z -rand_serial -outdir .';
 
 const extensions = (host: string): string => `[req]
 distinguished_name = name
 [name]
+[ca]
+default_ca = signer
+[signer]
+database = issued
+serial = serial
+default_md = sha256
+policy = policy
+[policy]
+organizationName = optional
+commonName = supplied
 [authority]
 basicConstraints = critical, CA:true
 keyUsage = critical, keyCertSign
@@ -42,6 +54,19 @@ function openssl(folder: string, files: Record<string, string>, command: string)
   return stdout;
 }
 
+/** A certificate for the key among `files`. */
+function signed(
+  folder: string,
+  files: Record<string, string>,
+  host: string,
+  subject: string,
+  how: string,
+): string {
+  const config = extensions(host);
+  const request = openssl(folder, { ...files, config }, `req -new -config config -key key -subj ${subject}`);
+  return openssl(folder, { request, issued: '' }, `${SIGN} ${how}`);
+}
+
 function authorityBesides(file: string, suffix: string): string {
   const name = besides(file, suffix);
   const content = readIfThere(name);
@@ -58,23 +83,25 @@ export function certificates(cluster: Cluster, former: string | undefined): Reco
     const authorityKey = former === undefined ? newKey() : authorityBesides(former, AUTHORITY_KEY);
     const authority =
       former === undefined
-        ? openssl(
+        ? signed(
             folder,
-            { key: authorityKey, config: extensions('none') },
-            `req -x509 -new -config config -extensions authority -key key -days ${DAYS} -subj /O=udrbd/CN=${cluster.name}`,
+            { key: authorityKey },
+            'none',
+            `/O=udrbd/CN=${cluster.name}`,
+            '-selfsign -keyfile key -extensions authority',
           )
         : authorityBesides(former, AUTHORITY);
     const files: Record<string, string> = { [AUTHORITY]: authority, [AUTHORITY_KEY]: authorityKey };
     for (const { name } of cluster.nodes) {
       const key = newKey();
-      const config = extensions(name);
-      const subject = `/CN=${name.slice(0, 64)}`;
-      const request = openssl(folder, { key, config }, `req -new -config config -key key -subj ${subject}`);
       files[`.node-${name}.key`] = key;
-      files[`.node-${name}.pem`] = openssl(
+      const how = '-cert authority -keyfile authorityKey -extensions node';
+      files[`.node-${name}.pem`] = signed(
         folder,
-        { request, authority, authorityKey },
-        `x509 -req -in request -CA authority -CAkey authorityKey -set_serial 0x${randomBytes(16).toString('hex')} -days ${DAYS} -extfile config -extensions node`,
+        { key, authority, authorityKey },
+        name,
+        `/CN=${name.slice(0, 64)}`,
+        how,
       );
     }
     return files;

@@ -32,6 +32,12 @@ describe('opening', () => {
       blockSize: 512,
     });
   });
+  test('a file that every user can read is closed to them', async () => {
+    const file = image(8192);
+    fs.chmodSync(file, 0o664);
+    await mustOpen(disks, file);
+    expect(fs.statSync(file).mode & 0o777).toBe(0o660);
+  });
   test('tells why it failed', async () => {
     expect(await openDisk(disks, path.join(folder, 'none'))).toEqual({
       kind: 'cannot-open',

@@ -13,6 +13,7 @@ import {
   type NetworkSettings,
   readNetworkSettings,
   warningOf,
+  whyNotServed,
 } from '../../../src/daemon/nbd/network-settings';
 import { makeCertificates, revocationList } from '../../security/certificates';
 import { until } from '../../until';
@@ -123,7 +124,8 @@ describe('settings', () => {
   });
 
   test('who may do what without TLS is said', () => {
-    expect(warningOf(settingsOf({}))).toContain('lets whoever reaches it read and write all devices');
+    expect(whyNotServed(settingsOf({ UDRBD_NBD_READ_ONLY: 'yes' }))).toContain('NBD is not served');
+    expect(whyNotServed(settingsOf({ UDRBD_NBD_ALLOW: '::1' }))).toBeUndefined();
     expect(warningOf(settingsOf({ UDRBD_NBD_ALLOW: '::1', UDRBD_NBD_READ_ONLY: 'yes' }))).toContain(
       'lets any client in UDRBD_NBD_ALLOW read all devices',
     );
