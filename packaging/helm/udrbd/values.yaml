@@ -44,6 +44,8 @@ piraeus:
   enabled: true
   # In the pod network, every restart of a satellite interrupts replication.
   hostNetwork: true
+  # The operator's namespace. The chart puts certificates there, so that satellites accept only LINSTOR's controller. Empty: none.
+  tlsNamespace: piraeus-datastore
   # For the satellites on the nodes above, as in LinstorSatelliteConfiguration.
   storagePools: []
   haArguments:

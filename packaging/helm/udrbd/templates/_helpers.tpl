@@ -71,3 +71,16 @@ patch: |
                 - {name: drbd-module-loader, $patch: delete}
                 - {name: drbd-shutdown-guard, $patch: delete}
 {{- end }}
+
+{{/*
+The operator's namespace, if this chart makes the certificates by which satellites accept only LINSTOR's controller; else empty.
+Without access to the cluster it is empty too: each rendering would make other certificates.
+*/}}
+{{- define "udrbd.tlsNamespace" -}}
+{{- with .Values.piraeus }}
+{{- $namespace := dig "tlsNamespace" "piraeus-datastore" . }}
+{{- if and .enabled .cluster.create $namespace (not (hasKey (.cluster.spec | default dict) "internalTLS")) }}
+{{- if lookup "v1" "Namespace" "" $namespace }}{{ $namespace }}{{ end }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -12,6 +12,7 @@ spec:
   */}}
   {{- $definition := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "linstorclusters.piraeus.io" }}
   {{- if contains "\"nfsServer\":" (toJson $definition.spec) }}{{ $_ := set $own "nfsServer" (dict "enabled" false) }}{{ end }}
+  {{- if include "udrbd.tlsNamespace" . }}{{ $_ := set $own "internalTLS" (dict "secretName" (printf "%s-controller-tls" .Release.Name)) }}{{ end }}
   {{- $spec := mergeOverwrite $own .Values.piraeus.cluster.spec }}
   {{- $defaults := .Values.piraeus.cluster.properties | default dict }}
   {{- range $spec.properties }}{{ $defaults = omit $defaults .name }}{{ end }}

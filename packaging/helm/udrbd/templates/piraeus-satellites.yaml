@@ -10,6 +10,9 @@ spec:
   {{- with .Values.piraeus.storagePools }}
   storagePools: {{ toJson . }}
   {{- end }}
+  {{- if include "udrbd.tlsNamespace" . }}
+  internalTLS: {secretName: {{ .Release.Name }}-satellite-tls}
+  {{- end }}
   podTemplate:
     spec:
       {{- if .Values.piraeus.hostNetwork }}
