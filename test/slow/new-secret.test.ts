@@ -27,8 +27,7 @@ test('the link stays, apply still knows its disks, a new node joins, and the old
   await machines.must('b', 'drbdadm', 'disconnect', 'r0');
   await machines.must('b', 'drbdsetup', 'net-options', 'r0', '0', `--shared-secret=${old}`);
   await machines.must('b', 'drbdsetup', 'connect', 'r0', '0');
-  await machines.must('a', 'drbdadm', 'adjust', 'r0');
-  const why = async (): Promise<string> => (await machines.on('a', 'drbdadm', 'why', 'r0')).stdout;
+  const why = async (): Promise<string> => (await machines.on('b', 'drbdadm', 'why', 'r0')).stdout;
   await until('it is refused', async () => /shared-secret\s+is\s+not\s+the\s+same/.test(await why()));
 
   await machines.must('b', 'drbdadm', 'down', 'r0');
