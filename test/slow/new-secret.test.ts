@@ -4,6 +4,8 @@ import { type Machines } from '../udrbd/machines';
 import { machinesWithSsh, typed } from '../udrbd/over-ssh';
 import { until } from '../until';
 
+jest.setTimeout(900_000);
+
 let machines: Machines;
 beforeAll(async () => {
   machines = await machinesWithSsh();
