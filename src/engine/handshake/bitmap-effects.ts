@@ -50,6 +50,9 @@ function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): vo
     // The peer's own bits stay: they may stand for last writes that were in flight to it, or to its sync source.
     for (const from of [slot, ...slotsWithSameUuid(device, node, peerNodeId)])
       mergeSlot(device, from, bitmapSlot);
+    // A write enters those slots only with its peer ack, and this disk is not the one that the peer has written to.
+    for (const write of peerDevice.connection.io.awaitingPeerAck())
+      if (write.peerDevice === peerDevice) write.setBitsFor(peerDevice);
   }
   // Without a bitmap UUID we would tell third nodes that the peer has our current UUID.
   if (slotOf(superblock, peerNodeId).bitmapUuid === 0n) setBitmapUuid(device, peerNodeId, peersUuid);

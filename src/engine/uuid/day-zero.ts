@@ -8,6 +8,7 @@ import { type Device } from '../model/objects';
 import { forgetBasis } from '../out-of-sync/bitmap-basis';
 import { copySlot } from '../out-of-sync/clear-bits';
 import { pushHistory } from './stored-uuids';
+import { noteSlotFreed } from './note-node-data';
 
 /** The entry of the highest node id that was never used, or undefined if all have been used. */
 function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undefined {
@@ -35,7 +36,9 @@ export function freeSlot(device: Device, slot: PeerSlot09): void {
   const other = unusedBitmapIndex(superblockOf(device));
   if (other >= 0) copySlot(device, other, slot.bitmapIndex);
   else setSlot(device, slot.bitmapIndex);
-  forgetBasis(device, superblockOf(device).peers.indexOf(slot));
+  const node = superblockOf(device).peers.indexOf(slot);
+  forgetBasis(device, node);
+  if (slot.bitmapUuid === 0n) noteSlotFreed(device, node);
   slot.bitmapIndex = -1;
   countFromDayZero(device, slot);
 }

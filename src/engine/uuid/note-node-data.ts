@@ -127,6 +127,11 @@ export function noteUnconfirmed({ device, peerNodeId, slot }: PeerDevice, former
   if (slot?.bitmapUuid === 0n) setBitmapUuid(device, peerNodeId, former);
 }
 
+/** The node was in sync. The UUID of day 0 that its entry gets now does not prove that its disk is older. */
+export function noteSlotFreed(device: Device, node: number): void {
+  device.known.mayBeOnCurrent |= nodeBit(node);
+}
+
 /** No absent node can have the UUID that has just been created. */
 export function noteNewCurrentUuid(device: Device): void {
   device.known.mayBeOnCurrent = NO_NODES;

@@ -48,6 +48,11 @@ test('a tiebreaker gets a disk, and another node gives its disk up', () => {
   expect(findingOn('tiebreaker-linstor', 'promise data; changes healthy; thin', ...steps)).toBeUndefined();
 });
 
+test('a disk that is lost just before it is configured away does not keep the current UUID', () => {
+  const steps = 'toggle c; crash c,; apply a, until change 1; apply a';
+  expect(findingOn('three-disks-io-error', WITH_SPARE, steps)).toBeUndefined();
+});
+
 test('a diskless node that a guest migrates to follows the UUID of the other Primary', () => {
   const steps = [
     'promise data; allow-two-primaries yes; no-take-over; second-primary c; unplug a b; idle; hand-over c; end-migration a',
@@ -83,6 +88,11 @@ test('a diskless Primary that gets a thin disk while it writes gets those writes
     'toggle d; write,; apply a,; apply b,; apply c; apply d; expect d disk UpToDate',
   ];
   expect(findingOn('three-disks-client-linstor', ...steps)).toBeUndefined();
+});
+
+test("a Primary's new thin disk gets the last writes of its old one", () => {
+  const steps = 'promise data; changes healthy; thin; write,; wait, 8 ms; idle,; replace a';
+  expect(findingOn('three-disks-linstor', steps)).toBeUndefined();
 });
 
 test('two diskless Primaries whose new UUIDs cross fall quiet', () => {
