@@ -20,7 +20,7 @@ interface Piece {
 
 /** Sets the bits of the extents (ascending) in a bitmap of `areaBytes`; returns how many bits of the device were clear before. */
 export function markHotExtents(tool: Tool, md: MetaData, extents: Uint32Array, areaBytes: number): number {
-  const { bmBytesPerBit, bmMaxPeers, effectiveSize } = md.record;
+  const { bmBytesPerBit, effectiveSize } = md.record;
   const deviceBits = Math.ceil((effectiveSize * 512) / bmBytesPerBit);
   const pieces = piecesOf(tool, md, extents, areaBytes);
   const largest = pieces.reduce((max, piece) => Math.max(max, piece.end - piece.start), 0);
@@ -31,7 +31,7 @@ export function markHotExtents(tool: Tool, md: MetaData, extents: Uint32Array, a
     const chunk = buffer.subarray(0, piece.end - piece.start);
     const at = md.layout.bitmapByte + piece.start;
     md.device.read('apply_al read bitmap chunk', chunk, at);
-    const marked = markExtents(chunk, piece.start, piece.extents, bmBytesPerBit, bmMaxPeers, deviceBits);
+    const marked = markExtents(chunk, piece.start, piece.extents, md.record, deviceBits);
     newlySet += marked.newlySet;
     if (tool.options.verbose >= 3) explainMarks(tool, md, piece);
     md.device.write('apply_al write bitmap chunk', chunk, at);

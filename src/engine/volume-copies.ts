@@ -32,6 +32,7 @@ import { type SectorRange } from './model/sector-range';
 import { type WaiterHandle, whenStateChanges } from './model/waiters';
 import { Errno, type ErrnoCode } from './ports';
 import { noteFoundEqual } from './uuid/copy-record';
+import { noteDisputed } from './data/verify/note-disputed';
 
 interface Range {
   readonly offset: number;
@@ -269,6 +270,14 @@ export class VolumeCopies {
     for (const peer of upToDatePeers(device).filter(knowsBadBlocks))
       if (hosts.includes(nameOf(peer)))
         peer.connection.link.sendData({ type: 'P_FOUND_DAMAGED', volume: device.vnr, ...inSectors(range) });
+  }
+
+  /** The disks differ, and no majority decides. A kernel module cannot be told. */
+  noteDisputed(range: Range): void {
+    const { device } = this;
+    noteDisputed(device, inSectors(range));
+    for (const { connection } of upToDatePeers(device).filter(knowsBadBlocks))
+      connection.link.sendData({ type: 'P_FOUND_DISPUTED', volume: device.vnr, ...inSectors(range) });
   }
 
   /**

@@ -4,6 +4,9 @@
  */
 import { bitsPerExtent, extentByteRange } from './bitmap-geometry';
 import { viewOf } from './field-table';
+import { type Superblock09 } from './superblock-09';
+
+type Shape = Pick<Superblock09, 'bmBytesPerBit' | 'bmMaxPeers' | 'disputed'>;
 
 export interface MarkedBits {
   readonly newlySet: number;
@@ -18,10 +21,10 @@ export function markExtents(
   chunk: Uint8Array,
   chunkStart: number,
   extents: ArrayLike<number>,
-  bytesPerBit: number,
-  maxPeers: number,
+  shape: Shape,
   countedBits = Infinity,
 ): MarkedBits {
+  const { bmBytesPerBit: bytesPerBit, bmMaxPeers: maxPeers } = shape;
   const bits = bitsPerExtent(bytesPerBit);
   const view = viewOf(chunk);
   let newlySet = 0;
@@ -34,14 +37,27 @@ export function markExtents(
     const mask = bits >= 32 ? 0xffffffff : (((1 << bits) - 1) << ((extent * bits) % 32)) >>> 0;
     for (let at = from; at + 4 <= to; at += 4) {
       const before = view.getUint32(at, true);
-      const after = (before | mask) >>> 0;
+      const firstBit = 32 * Math.floor((chunkStart + at) / 4 / maxPeers);
+      const after = (before | (mask & ~disputedBits(shape, firstBit))) >>> 0;
       if (after === before) continue;
-      const left = Math.max(0, countedBits - 32 * Math.floor((chunkStart + at) / 4 / maxPeers));
+      const left = Math.max(0, countedBits - firstBit);
       newlySet += popCount((after ^ before) & (2 ** Math.min(left, 32) - 1));
       view.setUint32(at, after, true);
     }
   }
   return { newlySet };
+}
+
+/** Of the word that begins with `firstBit`: the bits that cover only disputed blocks. */
+function disputedBits({ disputed, bmBytesPerBit }: Shape, firstBit: number): number {
+  if (disputed === undefined) return 0;
+  let word = 0;
+  for (const { from, end } of disputed) {
+    const last = Math.min(Math.floor((end * 4096) / bmBytesPerBit) - firstBit, 32);
+    for (let bit = Math.max(Math.ceil((from * 4096) / bmBytesPerBit) - firstBit, 0); bit < last; bit++)
+      word |= 1 << bit;
+  }
+  return word;
 }
 
 export function popCount(word: number): number {

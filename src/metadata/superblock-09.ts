@@ -17,7 +17,14 @@ import {
   SUPERBLOCK_BYTES,
   UUID_JUST_CREATED,
 } from './superblock-flags';
-import { decodeFindings, encodeFindings, type StoredFinding } from './verify-findings';
+import {
+  decodeDisputed,
+  type DisputedBlocks,
+  encodeDisputed,
+  decodeFindings,
+  encodeFindings,
+  type StoredFinding,
+} from './verify-findings';
 
 export const PEER_SLOT_09 = {
   bitmapUuid: { offset: 0, type: 'u64' },
@@ -58,6 +65,7 @@ export const SUPERBLOCK_09 = {
 export type PeerSlot09 = RecordOf<typeof PEER_SLOT_09>;
 export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & {
   verifyFindings?: readonly StoredFinding[];
+  disputed?: readonly DisputedBlocks[];
   lostSectors?: readonly LostRange[];
   changeMarker?: ChangeMarker | undefined;
   stamps?: readonly Stamp[];
@@ -91,6 +99,7 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
   for (let i = 0, at: number = HISTORY.offset; i < HISTORY.count; i++, at += 8)
     historyUuids.push(uuidAt(view, at));
   const verifyFindings = decodeFindings(bytes);
+  const disputed = decodeDisputed(bytes, verifyFindings.length);
   const lostSectors = decodeLostSectors(bytes);
   const changeMarker = decodeChangeMarker(bytes);
   const stamps = decodeStamps(bytes);
@@ -101,6 +110,7 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
     peers,
     historyUuids,
     ...(verifyFindings.length > 0 && { verifyFindings }),
+    ...(disputed.length > 0 && { disputed }),
     ...(lostSectors.length > 0 && { lostSectors }),
     ...(changeMarker && { changeMarker }),
     ...(stamps && { stamps }),
@@ -131,6 +141,7 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
   if (sb.stamps) encodeStamps(sb.stamps, bytes);
   if (sb.changeMarker) encodeChangeMarker(sb.changeMarker, bytes);
   if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);
+  if (sb.disputed) encodeDisputed(sb.disputed, sb.verifyFindings?.length ?? 0, bytes);
   if (sb.lostSectors) encodeLostSectors(sb.lostSectors, bytes);
   return bytes;
 }

@@ -141,7 +141,7 @@ export function applyActivityLog(place: MetadataPlace): AppliedLog | { readonly 
   if (primary && replay.outcome === 'replay') {
     const before = readBitmap(place, superblock);
     const bitmap = before.slice();
-    markExtents(bitmap, 0, hot, superblock.bmBytesPerBit, superblock.bmMaxPeers);
+    markExtents(bitmap, 0, hot, superblock);
     writeChanges(medium, layout.bitmapByte, before, bitmap);
   }
   if (layout.alBytes % AL_BLOCK_BYTES === 0) {

@@ -256,6 +256,8 @@ export const PACKETS = {
   P_COPY_RECORD: { number: 0x7506, ...onData, since: 118, layout: L.COPY_RECORD },
   P_FOUND_EQUAL: { number: 0x7507, ...onData, since: 122, layout: L.SCRUBBED },
   P_FOUND_DAMAGED: { number: 0x7508, ...onData, since: 122, layout: L.SCRUBBED },
+  P_FOUND_DISPUTED: { number: 0x750c, ...onData, since: 122, layout: L.SCRUBBED },
+  P_OPERATOR_CHOOSES: { number: 0x750d, ...connData, since: 118, layout: L.NOTHING },
   P_INITIAL_META: { number: 0xfff1, ...connControl, layout: L.NOTHING },
   P_INITIAL_DATA: { number: 0xfff2, ...connData, layout: L.NOTHING },
   P_CONNECTION_FEATURES: { number: 0xfffe, ...connData, layout: L.CONNECTION_FEATURES },

@@ -242,7 +242,10 @@ test('marking extents sets their bits in every slot, and no others', async () =>
         const extents = [...list].sort((a, b) => a - b);
         const bits = bitsPerExtent(bytesPerBit);
         const chunk = new Uint8Array(Math.ceil((41 * bits) / 32) * 4 * maxPeers);
-        const { newlySet } = markExtents(chunk, 0, extents, bytesPerBit, maxPeers);
+        const { newlySet } = markExtents(chunk, 0, extents, {
+          bmBytesPerBit: bytesPerBit,
+          bmMaxPeers: maxPeers,
+        });
         expect(newlySet).toBe(extents.length * bits * maxPeers);
         for (let slot = 0; slot < maxPeers; slot++) {
           for (let bit = 0; bit < 41 * bits; bit++) {
@@ -252,7 +255,9 @@ test('marking extents sets their bits in every slot, and no others', async () =>
               throw new Error(`bit ${bit} of slot ${slot}`);
           }
         }
-        expect(markExtents(chunk, 0, extents, bytesPerBit, maxPeers).newlySet).toBe(0);
+        expect(
+          markExtents(chunk, 0, extents, { bmBytesPerBit: bytesPerBit, bmMaxPeers: maxPeers }).newlySet,
+        ).toBe(0);
       },
     ),
     { numRuns: 60 },

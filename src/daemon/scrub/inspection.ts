@@ -98,14 +98,16 @@ export class Inspection {
     yield* this.inspect();
     this.shutOutDamage();
   }
-  /** What the majority has shown to be wrong, and is not repaired, must not be read or copied from now on. */
+  /** What the majority has shown to be wrong, and is not repaired, must not be read or copied from now on. Without one, all versions stay. */
   private shutOutDamage(): void {
     const { volume, order } = this.inspector;
-    for (const { wrong, unreadable, ...range } of joined(this.damaged).flatMap(unpacked))
-      volume.noteDamaged(
-        range,
-        wrong.filter((host) => host !== order.keep && !unreadable?.includes(host)),
-      );
+    for (const { wrong, unreadable, offset, length } of joined(this.damaged).flatMap(unpacked))
+      if (wrong.length === 0) volume.noteDisputed({ offset, length });
+      else
+        volume.noteDamaged(
+          { offset, length },
+          wrong.filter((host) => host !== order.keep && !unreadable?.includes(host)),
+        );
   }
   private *inspect(): Steps {
     const { volume, scheduler } = this.inspector;

@@ -15,7 +15,7 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { sendProtocol, tuneStreams } from '../connection/agree';
 import { tlsFiles } from '../connection/encrypt-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
-import { isRunningSync, isVerify } from '../facts/derived';
+import { isConnected, isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
 import { markDirty } from '../model/meta-data';
 import { type Connection, type Device, type HostState, type Resource } from '../model/objects';
@@ -31,6 +31,9 @@ import { whenStored } from './stored-result';
 import { noteLeftDisks } from '../state/members';
 import { seatOf } from '../../control/contract/membership';
 import { forceConfiguredVoters } from '../uuid/change-membership';
+import { differingBlocks } from '../facts/verify-choice';
+import { noteOperatorChooses } from '../model/connect-options';
+import { NO_VOLUME } from '../../wire/features';
 
 /** Combinations the kernel refuses, here and in net-options (9.7). */
 function checkNetOptions(host: HostState, options: NetOptions, old?: Connection): ControlReply | undefined {
@@ -114,6 +117,7 @@ function checkRunning(connection: Connection, options: NetOptions): ControlReply
 
 export function removePeer(connection: Connection, request: RemovePeer, answer: Answer): void {
   const remove = request.command === 'del-peer' ? deletePeer : disconnect;
+  if (request.command === 'disconnect') chooseAtNextConnect(connection);
   remove(connection, { force: request.force, tag: request.command }, (code, infoTexts) =>
     answer(okOrRefuse(code, ...infoTexts)),
   );
@@ -183,4 +187,12 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   for (const device of resource.devices)
     if (isVoter(device, request.peerNodeId)) forceConfiguredVoters(device);
   whenStored(resource.devices, answer)(isAtRisk ? { ...OK, infoTexts: [MAY_GIVE_UP_WRITES] } : OK);
+}
+
+/** `disconnect` and `connect` is DRBD's way to resync what a verify has found, on either node. */
+function chooseAtNextConnect(connection: Connection): void {
+  if (!connection.peerDevices.some((peer) => differingBlocks(peer) > 0)) return;
+  noteOperatorChooses(connection, true);
+  if (isConnected(connection) && connection.hasExtensions)
+    connection.link.sendData({ type: 'P_OPERATOR_CHOOSES', volume: NO_VOLUME });
 }

@@ -34,7 +34,7 @@ export class DifferingBlocks {
     return bitmap !== undefined && bitmap.clearBits(0, from, Math.min(end, bitmap.bits)) > 0;
   }
 
-  private runsOf(node: number): Iterable<BitRange> {
+  runsOf(node: number): Iterable<BitRange> {
     return this.byNode.get(node)?.runs(0) ?? [];
   }
   /** Those of the blocks of `node` that are set in a slot of `bitmap`. */

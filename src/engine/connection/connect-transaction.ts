@@ -4,7 +4,7 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { primaryCameBack } from '../handshake/lost-primary';
 import { changeWord } from '../model/change-words';
-import { keepOwnData } from '../model/connect-options';
+import { noteOperatorChooses, keepOwnData } from '../model/connect-options';
 import { logLine } from '../model/object-log';
 import { type Connection, type Resource } from '../model/objects';
 import { reconnect } from '../model/packet-handler';
@@ -97,6 +97,7 @@ export function handshakeCommitted(connection: Connection): void {
   link.endTurn();
   link.repeatedHandshakes = 0;
   keepOwnData(connection);
+  noteOperatorChooses(connection, false);
   link.noteDisconnect('called-off');
   forgetRefusal(connection);
   primaryCameBack(connection);

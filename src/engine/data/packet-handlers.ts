@@ -62,6 +62,8 @@ import { noteWriteWithoutUs } from '../send/transfer-log';
 import { awaitsNewSize, handleWithNewSize } from '../size/undecided-resize';
 import { noteFoundEqual } from '../uuid/copy-record';
 import { noteDamaged } from './reads/read-errors';
+import { noteOperatorChooses } from '../model/connect-options';
+import { noteDisputed } from './verify/note-disputed';
 
 const unknownRequest = (on: PeerDevice, text: string): PeerFault => peerFault(on, 'unknown-request', text);
 
@@ -301,6 +303,9 @@ export const dataVolumeHandlers: ReadonlyMap<PacketName, VolumeHandler> = new Ma
   }),
   onVolume('P_FOUND_EQUAL', ({ device }, range) => noteFoundEqual(device, range)),
   onVolume('P_FOUND_DAMAGED', ({ device }, { sector, sectors }) => noteDamaged(device, { sector, sectors })),
+  onVolume('P_FOUND_DISPUTED', ({ device }, { sector, sectors }) =>
+    noteDisputed(device, { sector, sectors }),
+  ),
   onVolume('P_PEERS_IN_SYNC', (peerDevice, { mask, sector, size, asOf }) => {
     peersInSync(peerDevice, mask, { sector, sectors: size / 512 }, asOf);
   }),
@@ -346,6 +351,10 @@ export const dataConnectionHandlers: ReadonlyMap<PacketName, ConnectionHandler> 
   }),
   onConnection('P_FLUSH_REQUESTS_ACK', (connection, { flushSequence, primaryNodeId }) => {
     for (const run of flushAcked(connection, flushSequence, primaryNodeId)) scheduleTick(run, 0);
+  }),
+  onConnection('P_OPERATOR_CHOOSES', (connection) => {
+    noteOperatorChooses(connection, true);
+    return 'ok';
   }),
   onConnection('P_UNPLUG_REMOTE', () => 'ok'),
 ]);

@@ -168,6 +168,7 @@ export class ActivityLog extends MetaDataWriter {
    * called, as a later input.
    */
   begin(sector: number, sectors: number, waiter: ExtentWaiter): boolean {
+    this.target.beforeWrite(sector, sectors);
     const isActive = this.take(sector, sectors, waiter);
     this.forecast.noteWrite(sector, sectors, isActive);
     return isActive;

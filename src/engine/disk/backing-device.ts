@@ -21,6 +21,7 @@ import { loadBitmap, recoverBitmap, type Recovery } from './load-bitmap';
 import { type MetaDataTarget } from './meta-data-writer';
 import { SuperblockWriter } from './superblock-writer';
 import { type DiskLabel } from '../../metadata/disk-label';
+import { removeDisputed } from './disputed-blocks';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
@@ -72,6 +73,7 @@ export class BackingDevice implements MetaDataTarget {
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
   sizeToPersist: number | undefined;
   onWrite: (() => void) | undefined;
+  private unstoredRemovals = 0;
   /** The label that the disk had before this attach. */
   formerLabel: DiskLabel | undefined;
   /** Most of its blocks are still right, so resyncs compare checksums. */
@@ -122,7 +124,14 @@ export class BackingDevice implements MetaDataTarget {
    * 6.4). It also ignores what lies beyond the stored size, so writes wait for a larger size in the same way. And a disk that has
    * become Inconsistent must not come back from a power cut as Outdated, with a new write but without those before it.
    */
+  beforeWrite(sector: number, sectors: number): void {
+    if (this.superblock.disputed === undefined || !removeDisputed(this.superblock, { sector, sectors }))
+      return;
+    this.unstoredRemovals++;
+    this.writeSuperblock(() => void this.unstoredRemovals--);
+  }
   isReadyForWrites(): boolean {
+    if (this.unstoredRemovals > 0) return false;
     const size = this.sizeToPersist ?? this.superblock.effectiveSize;
     if (size > this.superblockWriter.durable.effectiveSize) return false;
     if (this.superblockWriter.mayHaveFlag(~this.superblock.flags & DeviceFlag.CONSISTENT)) return false;

@@ -10,6 +10,8 @@ import { type Done, unlessFailed } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 import { AL_EXTENT_SECTORS } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-writer';
+import { without } from '../model/sector-range';
+import { disputedRanges } from './disputed-blocks';
 
 /** Pages read at once, about: 1 MiB. */
 const PIECE_PAGES = 256;
@@ -81,8 +83,11 @@ function applyActivityLog(backing: Recovered, done: Done): void {
     const { outcome, hotExtents } = replayActivityLog(ring, superblock);
     if (outcome === 'unusable' || outcome === 'no-update') return done(Errno.EIO);
     for (const extent of hotExtents)
-      if (extent * AL_EXTENT_SECTORS < bitmap.sectors)
-        backing.setInAllSlots(extent * AL_EXTENT_SECTORS, AL_EXTENT_SECTORS);
+      if (extent * AL_EXTENT_SECTORS < bitmap.sectors) {
+        const whole = { sector: extent * AL_EXTENT_SECTORS, sectors: AL_EXTENT_SECTORS };
+        for (const { sector, sectors } of without(whole, disputedRanges(superblock)))
+          backing.setInAllSlots(sector, sectors);
+      }
     done(0);
   });
   metaDisk.read(layout.alByte, ring, { onDiskDone });

@@ -78,7 +78,9 @@ export interface MetaDataTarget {
   readonly closed: boolean;
   /** The disk is being detached for an error with which it may have dropped its cache. */
   readonly hasLostCache: boolean;
-  /** False while the stored superblock lacks PRIMARY_IND or a larger size, without which apply-al ignores the log. */
+  /** A write is about to enter the activity log. */
+  beforeWrite(sector: number, sectors: number): void;
+  /** False while the stored superblock lacks PRIMARY_IND or a larger size, or lists that write's blocks as disputed: apply-al would miss them. */
   isReadyForWrites(): boolean;
   /** `done` is called when both are stored, or with an error. */
   getReadyForWrites(done: Done): void;

@@ -1,4 +1,4 @@
-/** Which side wins in blocks that a verify found different. Nothing is resynced until the operator or a Primary decides. */
+/** Which side wins in blocks that a verify found different. Nothing is resynced until the operator decides. */
 import { DiskState, Role } from '../../control/contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../model/objects';
@@ -8,11 +8,15 @@ import { hasThirdNode } from './equal-uuids';
 export const differingBlocks = ({ device, peerNodeId }: PeerDevice): number =>
   device.backing?.differing.count(peerNodeId) ?? 0;
 
-/** The side that this node chooses while connecting. A Primary that differs from two disks chooses none: it is likely the damaged one. */
+/**
+ * The side that this node chooses while connecting. A lost link or a reboot is no choice, but only udrbd tells that from `disconnect`.
+ * A Primary that differs from two disks chooses none: it is likely the damaged one.
+ */
 export function chosenAtConnect(peerDevice: PeerDevice): 'ours' | 'theirs' | undefined {
   const { connection, device, resource, peerNodeId } = peerDevice;
   if (differingBlocks(peerDevice) === 0) return undefined;
   if (connection.discardMyData) return 'theirs';
+  if (connection.hasExtensions && !connection.operatorChooses) return undefined;
   if (!resource.isPrimary || device.now.disk !== DiskState.UpToDate) return undefined;
   return device.backing?.differing.differsFromTwo(peerNodeId) ? undefined : 'ours';
 }

@@ -14,3 +14,6 @@ export function setDryRun(connection: Connection, isOn: boolean): void {
 export function keepOwnData(connection: Connection): void {
   connection.discardMyData = false;
 }
+export function noteOperatorChooses(connection: Connection, doesChoose: boolean): void {
+  connection.operatorChooses = doesChoose;
+}

@@ -239,6 +239,8 @@ export class Connection {
   // Flags that `drbdadm status` does not show (engine.md 1.4).
   discardMyData = false;
   dryRun = false;
+  /** An operator has run `disconnect` on either node after a verify, which asks for the Primary's data at the next connect. */
+  operatorChooses = false;
   /** The connection has been Connected at least once since it was created. */
   reconnect = false;
   /** One side closed the last connection on purpose. */

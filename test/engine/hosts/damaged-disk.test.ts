@@ -1,8 +1,8 @@
 /** After a verify nobody knows which disk is right. A damaged one is never copied over a good one until somebody has chosen it. */
 // Differences from the kernel module that are tested here:
 // - A verify finds blocks that differ. udrbd: keeps them apart from the bitmap. Only `invalidate`, `invalidate-remote`,
-//   `--discard-my-data`, or the connect of a Primary that does not differ from two disks resyncs them. Kernel module:
-//   sets bits, which the next resync copies in its own direction.
+//   `--discard-my-data`, or `disconnect` and `connect` with a Primary that does not differ from two disks resyncs them.
+//   Kernel module: sets bits, which the next resync copies in its own direction.
 import { ReplicationState } from '../../../src/control/contract/states';
 import { peerDeviceStatistics } from '../../../src/engine/notify/snapshot';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
@@ -99,7 +99,7 @@ describe.each([2, 3] as const)('%i disks', (disks) => {
 
   const repairs: Record<string, (cluster: Verified) => void> = {
     '--discard-my-data': ({ a, leave, join }) => (leave(a), join(a, true)),
-    'a reconnect to a good Primary': ({ a, b, leave, join }) => (b.primary(), leave(a), join(a)),
+    'a reconnect of a good Primary': ({ b, leave, join }) => (b.primary(), leave(b), join(b)),
     invalidate: ({ a }) => a.must({ command: 'invalidate', minor: 0, resetBitmap: false }),
     'invalidate-remote': ({ b }) =>
       b.must({ command: 'invalidate-remote', ...r0, peerNodeId: 0, volume: 0, resetBitmap: false }),

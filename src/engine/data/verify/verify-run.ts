@@ -6,6 +6,8 @@ import { verifyRequestsOf } from './verify-requests';
 import { VerifySource } from './verify-source';
 import { type VerifyResult } from './verify-tally';
 import { VerifyTarget } from './verify-target';
+import { MOST_STORED_FINDINGS } from '../../../metadata/verify-findings';
+import { noteDisputed } from './note-disputed';
 
 const runs = new WeakMap<PeerDevice, VerifySource | VerifyTarget>();
 
@@ -65,6 +67,9 @@ export function verifyEnded(peerDevice: PeerDevice): void {
   if (run === undefined) return;
   run.cancel();
   device.backing?.storeDiffering();
+  const runs = Iterator.from(device.backing?.differing.runsOf(peerDevice.peerNodeId) ?? []);
+  for (const { from, end } of runs.take(MOST_STORED_FINDINGS / 2))
+    noteDisputed(device, { sector: from * 8, sectors: (end - from) * 8 });
   io.verifyStop = Infinity;
   if (peerDevice.now.repl === ReplicationState.VerifyS)
     io.verifyPosition = run.position >= device.size ? 0 : run.position;
