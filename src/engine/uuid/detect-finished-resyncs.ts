@@ -1,5 +1,5 @@
 /** Infers from a peer's UUIDs which resyncs have finished without our noticing (engine.md 4.8). */
-import { ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../control/contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isSetTo } from '../facts/data-trust';
@@ -104,6 +104,9 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
     if (equal) {
       // A kernel module's Inconsistent disk takes a new UUID without setting bitmap UUIDs for the nodes that miss it.
       if (node !== peerDevice.peerNodeId && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n) continue;
+      // A peer that keeps no bitmap for a diskless node reports that for ever, and each time we would need another new UUID.
+      if (other !== peerDevice && other?.now.pdsk === DiskState.Diskless && device.resource.isPrimary)
+        continue;
       clearBitmapUuid(peerDevice, node);
       changed = true;
     } else if (node === peerDevice.peerNodeId && peerIsTarget) {

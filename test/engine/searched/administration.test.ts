@@ -48,6 +48,14 @@ test('a tiebreaker gets a disk, and another node gives its disk up', () => {
   expect(findingOn('tiebreaker-linstor', 'promise data; changes healthy; thin', ...steps)).toBeUndefined();
 });
 
+test('I/O goes on while only the Primary expects a disk on the tiebreaker', () => {
+  const steps = [
+    'promise data; hosts 4; spares d; changes healthy; volumes 2; load later=2 think=10 eager=1 fua=0.6 reads=0.4 blocks=4',
+    'toggle c; apply a; expect a unanswered 0',
+  ];
+  expect(findingOn('tiebreaker-linstor', ...steps)).toBeUndefined();
+});
+
 test('a disk that is lost just before it is configured away does not keep the current UUID', () => {
   const steps = 'toggle c; crash c,; apply a, until change 1; apply a';
   expect(findingOn('three-disks-io-error', WITH_SPARE, steps)).toBeUndefined();
