@@ -10,6 +10,8 @@ import { stopPods } from './node/stop-pods';
 import { Installer } from './pod/installer';
 import { serveStatus } from './pod/status-server';
 import { uninstallEverywhere } from './pod/uninstall-hook';
+import { say } from './node-facts';
+import { scrubEachNight } from './pod/nightly-scrubs';
 
 declare const __UDRBD_VERSION__: string | undefined;
 
@@ -24,11 +26,21 @@ program
   .argument('<directory>', 'where releases are kept, the same path on the node and here')
   .argument('<uninstall-file>', "udrbd is removed from the node while this file says 'yes'")
   .argument('[settings...]', 'NAME=VALUE, for the environment of the daemon')
-  .action((directory: string, uninstallFile: string, settings: string[]) => {
-    const installer = new Installer(directory, uninstallFile, settings);
-    serveStatus(() => installer.status());
-    return installer.run();
-  });
+  .option('--scrub-every <days>', 'scrub and repair each resource so often; 0: never', Number, 30)
+  .action(
+    (
+      directory: string,
+      uninstallFile: string,
+      settings: string[],
+      { scrubEvery }: { scrubEvery: number },
+    ) => {
+      const installer = new Installer(directory, uninstallFile, settings);
+      serveStatus(() => installer.status());
+      const node = { resources: () => installer.resources(), udrbd: installer.udrbd.bind(installer), say };
+      if (scrubEvery !== 0) void scrubEachNight(node, scrubEvery);
+      return installer.run();
+    },
+  );
 program
   .command('uninstall')
   .description('have the pods with these labels remove udrbd, unless any node has a resource')

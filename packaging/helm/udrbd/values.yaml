@@ -15,6 +15,9 @@ directory: /opt/udrbd
 # The daemon's variables (docs/settings.md). A running daemon keeps those that it was started with.
 settings: {}
 
+# Each volume's disks are compared this often, at night, and repaired where a majority decides (docs/scrub.md). 0: never.
+scrubEveryDays: 30
+
 capabilities:
   # To enter the namespaces of the node's process 1.
   - SYS_ADMIN

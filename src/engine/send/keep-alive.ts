@@ -21,6 +21,12 @@ export function startKeepAlive(connection: Connection): void {
   expectPacketWithin(connection, pingInterval(connection));
 }
 
+/** The pings so far are older than our clock says, so they bind the peer no longer. */
+export function forgetPings({ link }: Connection): void {
+  link.answeredPingSentAt = -Infinity;
+  link.pingInFlight &&= { ...link.pingInFlight, sentAt: -Infinity };
+}
+
 /** A packet arrived on the control stream, so the peer is alive. */
 export function controlActivity(connection: Connection): void {
   const { link } = connection;

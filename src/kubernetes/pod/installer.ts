@@ -52,12 +52,12 @@ export class Installer {
       // The folders that this container has mounted are gone; the next one gets new ones.
       if (!isUnwanted) process.exit(0);
     } else if (isUnwanted) {
-      if (refusal === undefined) await this.onNode('uninstall-here', this.directory);
+      if (refusal === undefined) await this.onNode('udrbd-node', 'uninstall-here', this.directory);
       this.stage = 'removed';
       process.once('SIGTERM', () => setTimeout(() => this.leave(), LINGER));
     } else if (this.stage === 'installing' || !isServed(RUN_DIRECTORY)) {
       if (refusal !== undefined) throw new Error(refusal);
-      await this.onNode('install-here', this.directory, ...this.settings);
+      await this.onNode('udrbd-node', 'install-here', this.directory, ...this.settings);
       this.stage = 'installed';
     }
   }
@@ -69,11 +69,15 @@ export class Installer {
     process.exit(0);
   }
 
-  private async onNode(...words: readonly string[]): Promise<void> {
+  udrbd(...words: readonly string[]): Promise<void> {
+    return this.onNode('udrbd', ...words);
+  }
+
+  private async onNode(program: string, ...words: readonly string[]): Promise<void> {
     placeRelease(this.release);
     const enter = ['--target', '1', '--mount', '--uts', '--ipc', '--net', '--cgroup'];
     // The image's Node: pages of the release's would be charged to this pod, and the daemon locks them in memory.
-    const command = [`/proc/${process.pid}/exe`, `${this.release}/bin/udrbd-node`];
+    const command = [`/proc/${process.pid}/exe`, `${this.release}/bin/${program}`];
     const libatomic = ownLibatomic();
     const env = { PATH: SYSTEM_PATH, LD_PRELOAD: libatomic && `/proc/${process.pid}/root${libatomic}` };
     const { exitCode, stdout, stderr } = await runToEnd(['nsenter', ...enter, ...command, ...words], { env });
@@ -86,7 +90,7 @@ export class Installer {
     const resources = await this.resources().catch(() => undefined);
     return { stage: this.stage, problem: this.problem, answers: this.client?.usable === true, resources };
   }
-  private async resources(): Promise<readonly string[]> {
+  async resources(): Promise<readonly string[]> {
     if (this.client?.usable !== true) {
       if (!isServed(RUN_DIRECTORY)) return [];
       this.client = (await ControlClient.open(RUN_DIRECTORY)).client;

@@ -186,3 +186,19 @@ test('a diskless Primary reads on through its only peer, if that one reaches the
   expect(timeOfRead(cluster, d)).toBeLessThan(12_000);
   expect(timeOfRead(cluster, d)).toBeLessThan(20);
 });
+
+test('a Primary whose machine was suspended asks its peers again, although its clock stood still', () => {
+  const cluster = serving({ disks: 3 });
+  const [a, b, c] = cluster.named;
+  timeOfRead(cluster, a);
+  for (const peer of [b, c]) cluster.cut(a, peer);
+  timeOfRead(cluster, a);
+  const { scheduler } = a.engine.ports;
+  const wallClock = scheduler.wallClock.bind(scheduler);
+  scheduler.wallClock = () => wallClock() + 60_000;
+  const read = beginRead(cluster, a);
+  cluster.world.run(100);
+  expect(read.error).toBeUndefined();
+  cluster.heal();
+  cluster.until(() => read.error === 0);
+});

@@ -32,6 +32,10 @@ spec:
           command:
             - udrbd-node
             - serve
+            {{- /* After `helm upgrade --reuse-values` from 0.2 there is no such value. */}}
+            {{- if hasKey .Values "scrubEveryDays" }}
+            - --scrub-every={{ int .Values.scrubEveryDays }}
+            {{- end }}
             - {{ .Values.directory | quote }}
             - /etc/udrbd-pod/uninstall
             {{- range $name, $value := .Values.settings }}

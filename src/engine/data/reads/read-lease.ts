@@ -13,16 +13,34 @@ import { isFailure } from '../../facts/derived';
 import { type Device, ownNode, type PeerDevice, type Resource } from '../../model/objects';
 import { whenStateChanges } from '../../model/waiters';
 import { hasNode, type NodeMask, nodesIn, nodesOf } from '../../node-mask';
-import { probePeer } from '../../send/keep-alive';
+import { forgetPings, probePeer } from '../../send/keep-alive';
 import { voterSets } from '../../facts/voters';
 import { leaseTerm } from '../../state/leases';
+import { onePer } from '../../one-per';
 
 /** Milliseconds after which the need for a lease is decided again: options change without a change of state. */
 const REVIEW = 1000;
 
 /** `began`: scheduler time. False: see `awaitReadLease`. */
-export const holdsReadLease = (device: Device, began: number): boolean =>
-  began < device.io.leaseReviewAt || reviewLease(device, began);
+export function holdsReadLease(device: Device, began: number): boolean {
+  if (device.resource.usesQuorum) noticeSleep(device.resource);
+  return began < device.io.leaseReviewAt || reviewLease(device, began);
+}
+
+/** Milliseconds by which the wall clock may gain between two reads without a reason. */
+const DRIFT = 20;
+const clocksOf = onePer((_: Resource) => ({ difference: Infinity }));
+
+/** Our clock stands still while the machine is suspended, and the wall clock does not. If it was merely set, that costs one ping. */
+function noticeSleep(resource: Resource): void {
+  const { scheduler } = resource.host.ports;
+  const [clocks, difference] = [clocksOf(resource), scheduler.wallClock() - scheduler.now()];
+  if (difference > clocks.difference + DRIFT) {
+    resource.connections.forEach(forgetPings);
+    resource.devices.forEach(forgetReadLease);
+  }
+  clocks.difference = difference;
+}
 
 /** `retry` is called when a ping was answered or the state has changed. A peer that stays silent is dropped no sooner than without reads. */
 export function awaitReadLease({ io, resource }: Device, retry: () => void): void {
