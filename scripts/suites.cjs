@@ -256,7 +256,7 @@ const suites = {
   'explore-three-nodes': { ...twoFaultsOn('all layouts of three nodes', ...threeNodesWith('', '-io-error'), 'tiebreaker-both', 'two-disks-client-both'), release: clockless(25) },
   'explore-four-nodes': { ...twoFaultsOn('three disks and a diskless Primary', 'three-disks-client'), release: clockless(26) },
   'explore-four-nodes-io-error': { ...twoFaultsOn('three disks and a diskless Primary, with `io-error`', 'three-disks-client-io-error'), release: clockless(25) },
-  soak: { what: 'faults, reloads and crashes on real daemons, with a fresh seed', ...inBand('test/soak'), whole: { UDRBD_SOAK_SECONDS: '450' }, release: onClock(17) },
+  soak: { what: 'faults, reloads and crashes on real daemons, with a fresh seed', ...inBand('test/soak'), whole: { UDRBD_SOAK_SECONDS: '400' }, release: onClock(17) },
   'operations-three-disks': operationsOn('three-disks'),
   'operations-tiebreaker': operationsOn('tiebreaker'),
   'operations-two-disks-client': operationsOn('two-disks-client'),

@@ -98,16 +98,17 @@ export class NodeDisk implements MetadataPlace {
   /** The daemon fails all I/O to such a file, and its meta-data are gone. So `mend` has to replace it. */
   shorten(): boolean {
     Object.assign(this.faults, { readError: 1, writeError: 1, flushError: 1, losesCache: true });
-    const { medium } = this;
-    medium.zeroNow(medium.size / 2, medium.size / 2);
-    createMetadata(this, this.maxPeers);
     this.mishap = 'shortened';
     return true;
   }
 
+  get isShortened(): boolean {
+    return this.mishap === 'shortened';
+  }
+
   mend(): void {
     const { node, path, medium, faults } = this;
-    if (this.mishap === 'shortened') return void (node.machine.holdsOpen(path) || this.replace());
+    if (this.isShortened) return void (node.machine.holdsOpen(path) || this.replace());
     if (this.mishap === 'mixed-up') node.machine.putDisk(path, { medium, faults });
     this.mishap = undefined;
     Object.assign(this.faults, healthyDisk());

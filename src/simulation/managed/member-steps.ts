@@ -13,6 +13,7 @@ import { type ManagedNode } from './managed-node';
 export function isDispensable(node: ManagedNode): boolean {
   const { nodesWithDisks, files, ledger } = node.cluster;
   const hasAll = (other: ManagedNode): boolean =>
+    !other.disk.isShortened &&
     other.disks.every(({ stored }) => ((stored.superblock?.flags ?? 0) & DeviceFlag.CONSISTENT) !== 0) &&
     (['stored', 'now'] as const).every((when) => ledger.lacksOn(other, undefined, when).length === 0);
   const stays = ({ index }: ManagedNode): boolean =>
