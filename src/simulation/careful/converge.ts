@@ -133,7 +133,7 @@ function repair(cluster: CheckedCluster, node: CheckedNode, hasWaited: boolean):
     node.ask(connectRequest(disconnected, hasWaited && isRefusedWithoutData(cluster, node)));
 }
 /**
- * DRBD counts the votes of hosts, not of disks: two have written without the only disk that had the last writes (docs/known-issues.md).
+ * DRBD counts the votes of hosts, not of disks: two have written without the only disk that had the last writes (docs/internals/known-issues.md).
  * That is a split brain, and one side of it has to go.
  */
 const isLeftBehind = (cluster: CheckedCluster, node: CheckedNode): boolean =>

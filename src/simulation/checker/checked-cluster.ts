@@ -166,7 +166,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
 
   /**
    * Of two Secondaries that are down one has lost its cache, and only the other one still has what was in it. No Primary's bitmap says
-   * so, and both have set the bits of all active extents: which of them becomes the source is a matter of chance (docs/known-issues.md).
+   * so, and both have set the bits of all active extents: which of them becomes the source is a matter of chance (docs/internals/known-issues.md).
    */
   private lookForLostCaches(): void {
     const down = this.nodesWithDisks.filter((node) => !node.alive);
@@ -312,7 +312,7 @@ export class CheckedCluster extends Cluster<CheckedNode> {
       );
     this.histogram.count('split brain that quorum allowed: seen, and solved by the engine');
   }
-  /** Votes of hosts let each side go on at another time (docs/known-issues.md). That both say so is the least. */
+  /** Votes of hosts let each side go on at another time (docs/internals/known-issues.md). That both say so is the least. */
   private wasSolvedByQuorum(one: CheckedNode, two: CheckedNode): boolean {
     const saysSo = ({ machine }: CheckedNode, peer: CheckedNode): boolean =>
       machine.log.recent.some((line) => line.includes(`${peer.name}: Split-Brain detected, `));

@@ -187,7 +187,7 @@ export class DiskPositions {
   }
   /**
    * `holder` is Outdated and to be synced by `winner`, which had all of it and lost some with its power. Both are of one generation, whose
-   * Primary is away: nobody else tells that (docs/known-issues.md).
+   * Primary is away: nobody else tells that (docs/internals/known-issues.md).
    */
   outdatedGivesWay(holder: string, winner: string): void {
     const { lostWithPower } = this.disk(winner);

@@ -1,7 +1,7 @@
 /**
  * Random damage on one of three disks, while an application writes, scrubs start and end on any node, links break and hosts
  * lose their power. No scrub may accuse a good block, undo a write or copy damage, and the last one leaves all disks right.
- * Only a block whose damage a resync has copied to a second disk is exempt (docs/known-issues.md): its majority is wrong.
+ * Only a block whose damage a resync has copied to a second disk is exempt (docs/internals/known-issues.md): its majority is wrong.
  * On disks with checksums nothing is exempt: no read returns damage or fails, and no damage is ever written.
  */
 import { DiskState } from '../../../src/control/contract/states';

@@ -1,5 +1,5 @@
 /**
- * Quorum counts hosts, not copies of the data (engine.md 3.1, 3.2): as DRBD does it, and as docs/known-issues.md says.
+ * Quorum counts hosts, not copies of the data (engine.md 3.1, 3.2): as DRBD does it, and as docs/internals/known-issues.md says.
  */
 import { DiskState } from '../../../src/control/contract/states';
 import { expectClient, upClient } from './clients';
