@@ -28,7 +28,7 @@ import {
 import { largestRequest } from './facts/device-limits';
 import { hasBitsIn } from './model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from './model/objects';
-import { type SectorRange } from './model/sector-range';
+import { type SectorRange } from './sector-range';
 import { type WaiterHandle, whenStateChanges } from './model/waiters';
 import { Errno, type ErrnoCode } from './ports';
 import { noteFoundEqual } from './uuid/copy-record';

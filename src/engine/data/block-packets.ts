@@ -1,7 +1,7 @@
 /** How packets name a request: by its range and its block id. Also compares the digests and data that they carry. */
 import { type BlockAckName, ID_SYNCER_HALF } from '../../wire/packets';
 import { type PeerDevice } from '../model/objects';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange } from '../sector-range';
 import { sendBlockAck } from '../send/packet-sender';
 
 interface BlockId {

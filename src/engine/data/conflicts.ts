@@ -2,7 +2,7 @@
 import { IntervalKind } from '../model/interval-set';
 import { type Device, type PeerDevice } from '../model/objects';
 import { ResyncInterval } from '../model/resync-run';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange } from '../sector-range';
 
 /** An interval was removed: the waiting requests check again, in a task of their own. */
 export function wakeConflicts(device: Device): void {

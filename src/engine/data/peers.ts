@@ -3,7 +3,7 @@ import { DiskState } from '../../control/contract/states';
 import { isConnected } from '../facts/derived';
 import { becomes } from '../facts/transitions';
 import { type Connection, type PeerDevice, type Resource } from '../model/objects';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange } from '../sector-range';
 import { type PeerDeviceChange } from '../model/state-change';
 import { bitOf, hasNode, NO_NODES } from '../node-mask';
 

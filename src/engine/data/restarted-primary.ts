@@ -6,7 +6,7 @@ import { isConnected } from '../facts/derived';
 import { logLine } from '../model/object-log';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { reconnect } from '../model/packet-handler';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange } from '../sector-range';
 import { dependencyOf } from '../out-of-sync/dagtag-dependency';
 import { verifyRequestsOf } from './verify/verify-requests';
 

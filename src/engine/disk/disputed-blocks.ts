@@ -1,7 +1,7 @@
 /** The superblock's list of disputed blocks (metadata/verify-findings.ts). A block leaves it, on disk too, before a write to it begins. */
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { MOST_STORED_FINDINGS } from '../../metadata/verify-findings';
-import { overlap, type SectorRange, without } from '../model/sector-range';
+import { overlap, type SectorRange, without } from '../sector-range';
 
 const BLOCK_SECTORS = 8;
 

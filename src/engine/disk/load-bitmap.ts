@@ -10,7 +10,7 @@ import { type Done, unlessFailed } from './disk-batch';
 import { type WatchedDisk } from './disk-watch';
 import { AL_EXTENT_SECTORS } from './extents';
 import { flushBefore, type MetaDataTarget } from './meta-data-writer';
-import { without } from '../model/sector-range';
+import { without } from '../sector-range';
 import { disputedRanges } from './disputed-blocks';
 
 /** Pages read at once, about: 1 MiB. */

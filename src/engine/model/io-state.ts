@@ -11,7 +11,7 @@ import { RecentWrites } from './recent-writes';
 import { RequestDepth } from './request-depth';
 import { Fifo, RequestTable } from './request-lists';
 import { type ResyncRequest, type ResyncRun } from './resync-run';
-import { type SectorRange } from './sector-range';
+import { type SectorRange } from '../sector-range';
 import { SentReplies } from './sent-replies';
 import { SentWrites } from './sent-writes';
 import { type MovableTimer } from './waiters';

@@ -3,7 +3,7 @@
  * arrive after it over a slow link, and must not clear the write's bits (wire-protocol.md 10.6).
  */
 import { bitOf } from '../node-mask';
-import { type SectorRange, without } from './sector-range';
+import { type SectorRange, without } from '../sector-range';
 
 /** The number of writes remembered: more than a Primary completes while a packet is in transit. */
 const WRITES = 4096;

@@ -5,7 +5,7 @@ import { type DiskWaiter, type TimerHandle } from '../ports';
 import { type Interval, IntervalKind } from './interval-set';
 import { type PeerDevice } from './objects';
 import { emptyPlan, LinkWindow, type RatePlan, type RateSettings } from './rate-controller';
-import { addRange, type SectorRange } from './sector-range';
+import { addRange, type SectorRange } from '../sector-range';
 
 const MOST_DATA_SECTORS = 2048;
 

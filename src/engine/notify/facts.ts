@@ -16,7 +16,7 @@ import { KNOWN_NODE } from '../facts/quorum-view';
 import { differingBlocks } from '../facts/verify-choice';
 import { sameUuid } from '../model/lineage';
 import { type Connection, type Device, type Resource } from '../model/objects';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange } from '../sector-range';
 import { nodesIn, nodesWhere } from '../node-mask';
 import { dueResyncs } from '../reconcile/due-resyncs';
 import { unagreedVoters } from '../facts/voters';

@@ -8,7 +8,7 @@ import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type AwaitedAck } from '../bitmap/provisional-bits';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
 import { type ResyncRequest, sourceRunOf } from '../model/resync-run';
-import { type SectorRange, without } from '../model/sector-range';
+import { type SectorRange, without } from '../sector-range';
 import { noteCaughtUp } from './bitmap-basis';
 import { isToBeReplaced } from './set-bits';
 import { uuidsAreTrue } from './third-node-reports';

@@ -3,7 +3,7 @@ import { ConnectionState, Role } from '../../control/contract/states';
 import { FEATURE } from '../../wire/features';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type ResyncRequest } from '../model/resync-run';
-import { overlap, type SectorRange } from '../model/sector-range';
+import { overlap, type SectorRange } from '../sector-range';
 
 export interface DagtagDependency {
   readonly nodeId: number;

@@ -10,7 +10,7 @@ import { lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';
 import { hasBitsIn, writeBitmapLazily } from '../model/meta-data';
 import { type Device, type PeerDevice } from '../model/objects';
 import { shortPosition } from '../model/recent-writes';
-import { type SectorRange, without } from '../model/sector-range';
+import { type SectorRange, without } from '../sector-range';
 import { hasNode, nodesOf, NO_NODES, type NodeMask } from '../node-mask';
 import { announceClearedSlots } from '../send/announce';
 import { requestPing } from '../send/keep-alive';

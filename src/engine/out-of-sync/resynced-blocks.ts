@@ -4,7 +4,7 @@
  */
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type Device } from '../model/objects';
-import { overlap, type SectorRange } from '../model/sector-range';
+import { overlap, type SectorRange } from '../sector-range';
 import { type WriteRequest } from '../model/write-request';
 
 /**

@@ -18,7 +18,7 @@ import {
 import { sameUuid } from '../model/lineage';
 import { type PeerDevice } from '../model/objects';
 import { sourceRunOf } from '../model/resync-run';
-import { type SectorRange, without } from '../model/sector-range';
+import { type SectorRange, without } from '../sector-range';
 import { verifiedPosition } from './dagtag-dependency';
 
 /** The parts of a range of which P_PEERS_IN_SYNC is still true. `asOf`: the reporter had the Primary's writes up to there. */

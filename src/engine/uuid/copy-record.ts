@@ -6,7 +6,7 @@ import { DiskState, ReplicationState } from '../../control/contract/states';
 import { type CopyRecord } from '../../metadata/copy-record';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
-import { type SectorRange } from '../model/sector-range';
+import { type SectorRange } from '../sector-range';
 import { sendCopyRecord } from '../send/tell-stamp';
 import { wakeStateWaiters } from '../model/waiters';
 

@@ -87,7 +87,8 @@ function searchWorld(options: SearchOptions, name: string, random: RandomStream)
     world,
   });
   const isTolerated = (finding: Finding): boolean =>
-    isCounted(finding, LONG) || (name === 'distance' && LOST_BY_DISTANCE.includes(finding.kind));
+    (isCounted(finding, LONG) && !finding.text.includes('Unrelated data')) ||
+    (name === 'distance' && LOST_BY_DISTANCE.includes(finding.kind));
   const worst = worstOf(findings.filter((one) => !isTolerated(one))) ?? worstOf(findings);
   return worst && { ...worst, layout, lines: [...ofWorld, ...lines], isCounted: isTolerated(worst) };
 }

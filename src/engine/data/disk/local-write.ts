@@ -3,7 +3,7 @@ import { type BackingDevice } from '../../disk/backing-device';
 import { DiskBatch, type Done } from '../../disk/disk-batch';
 import { type WatchedDisk } from '../../disk/disk-watch';
 import { type Device } from '../../model/objects';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { type WriteOperation } from '../../model/write-request';
 import { type DiskWaiter } from '../../ports';
 import { isWholeBlocks, partialWritesOf } from './partial-writes';

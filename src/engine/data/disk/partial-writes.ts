@@ -4,7 +4,7 @@
  */
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done, unlessFailed } from '../../disk/disk-batch';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { type DiskWaiter, Errno } from '../../ports';
 import { onePer } from '../../one-per';
 

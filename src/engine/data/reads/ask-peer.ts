@@ -4,7 +4,7 @@ import { UUID_FLAG } from '../../../wire/uuids110';
 import { peerSays } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
-import { without } from '../../model/sector-range';
+import { without } from '../../sector-range';
 import { type ErrnoCode } from '../../ports';
 import { type BlockFields } from '../block-packets';
 import { watchRequests } from '../writes/request-timer';

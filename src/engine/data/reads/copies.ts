@@ -13,7 +13,7 @@ import { hasBitsIn } from '../../model/meta-data';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { ReadRequest } from '../../model/read-request';
 import { sourceRunOf } from '../../model/resync-run';
-import { overlap, type SectorRange } from '../../model/sector-range';
+import { overlap, type SectorRange } from '../../sector-range';
 import { type WaiterHandle, whenStateChanges } from '../../model/waiters';
 import { type ErrnoCode } from '../../ports';
 import { noteOverwritten, wakeConflicts } from '../conflicts';

@@ -9,7 +9,7 @@ import { isConnected, isSyncSource } from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';
 import { logLine } from '../../model/object-log';
 import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
-import { overlap, type SectorRange, without } from '../../model/sector-range';
+import { overlap, type SectorRange, without } from '../../sector-range';
 import { whenStateChanges } from '../../model/waiters';
 import { hasNode } from '../../node-mask';
 import { sameBytes } from '../block-packets';

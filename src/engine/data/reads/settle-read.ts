@@ -12,7 +12,7 @@ import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { hasBitsIn, outOfSyncBits } from '../../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
 import { type ReadRequest } from '../../model/read-request';
-import { overlap, type SectorRange, without } from '../../model/sector-range';
+import { overlap, type SectorRange, without } from '../../sector-range';
 import { WriteRequest } from '../../model/write-request';
 import { whenAll } from '../../when-all';
 import { wakeConflicts } from '../conflicts';

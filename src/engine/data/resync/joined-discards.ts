@@ -10,7 +10,7 @@ import { hasPrimaryPeer } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';
 import { type PeerDevice } from '../../model/objects';
 import { type TargetRun } from '../../model/resync-run';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { type DiskWaiter, Errno, type TimerHandle } from '../../ports';
 import { discardLocally } from '../disk/local-write';
 

@@ -9,7 +9,7 @@ import { writeBitmapLazily } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { ResyncInterval, type ResyncRequest, type TargetRun, targetRunOf } from '../../model/resync-run';
-import { type SectorRange, without } from '../../model/sector-range';
+import { type SectorRange, without } from '../../sector-range';
 import { backingWithSlot } from '../../out-of-sync/bitmap-slot';
 import { clearBroughtBySource } from '../../out-of-sync/clear-bits';
 import { announceInSync } from '../../out-of-sync/peers-in-sync';

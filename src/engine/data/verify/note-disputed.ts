@@ -1,7 +1,7 @@
 /** The disks differ in a range, and no majority says which is right. Both versions are to outlast the resync after a crash. */
 import { addDisputed } from '../../disk/disputed-blocks';
 import { type Device } from '../../model/objects';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { upToDateBacking } from '../reads/copies';
 
 /** How often a range is tried while its extents are being written to, and the milliseconds between two tries. */

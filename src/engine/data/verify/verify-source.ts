@@ -12,7 +12,7 @@ import { APP_WRITES, IntervalKind } from '../../model/interval-set';
 import { type Device, type PeerDevice } from '../../model/objects';
 import { decideRate, emptyPlan, leastRequest, paceOf, type RatePlan } from '../../model/rate-controller';
 import { rateSettings } from '../../model/resync-run';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { noteVerifyDependency, usesDagtags } from '../../out-of-sync/dagtag-dependency';
 import { type TimerHandle, type TimerWaiter } from '../../ports';
 import { nextSequence } from '../../send/packet-sender';

@@ -2,7 +2,7 @@
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { ProgressSamples } from '../../model/resync-run';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { runHelper } from '../../send/run-helper';
 
 export const BLOCK_SECTORS = 8;

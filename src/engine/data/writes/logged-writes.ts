@@ -1,7 +1,7 @@
 /** Searches of the transfer log, and of the peers' writes that await their peer ack. Too slow for the path of every request. */
 import { type PeerWrite } from '../../model/io-state';
 import { type Device, type PeerDevice, type Resource } from '../../model/objects';
-import { overlap, type SectorRange } from '../../model/sector-range';
+import { overlap, type SectorRange } from '../../sector-range';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 

@@ -21,7 +21,7 @@ import {
   type PeerFault,
   reconnectBecause,
 } from '../../model/packet-handler';
-import { type SectorRange } from '../../model/sector-range';
+import { type SectorRange } from '../../sector-range';
 import { positionWentBack } from '../restarted-primary';
 import { reconcile } from '../../reconcile/reconcile';
 import { forgetSentDagtag, sendOutOfSync } from '../../send/packet-sender';

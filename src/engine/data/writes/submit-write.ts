@@ -4,7 +4,7 @@ import { DP } from '../../../wire/packets';
 import { getsWrites, hasDisk, isConnected, isSyncSource } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';
 import { type PeerDevice, type Resource } from '../../model/objects';
-import { overlap } from '../../model/sector-range';
+import { overlap } from '../../sector-range';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';
 import { type ErrnoCode } from '../../ports';

@@ -1,5 +1,5 @@
 import * as fc from 'fast-check';
-import { addRange, type SectorRange, without } from '../../../../src/engine/model/sector-range';
+import { addRange, type SectorRange, without } from '../../../../src/engine/sector-range';
 
 const range = fc.record({ sector: fc.nat(100_000), sectors: fc.integer({ min: 1, max: 2048 }) });
 
