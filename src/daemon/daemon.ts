@@ -286,7 +286,8 @@ function assemble(settings: DaemonSettings, records: () => Records | undefined) 
       onScrubNote: (name, volume, note) => void notes.exchange(name, volume, note),
       onRecordChanged: (name) => records()?.updateSoon(name),
       ...(blockDevices && {
-        lookAtOpeners: (done) => setImmediate(() => blockDevices.refreshOpeners(() => queue.input(done))),
+        lookAtOpeners: (done, resource) =>
+          setImmediate(() => blockDevices.refreshOpeners(resource, () => queue.input(done))),
       }),
     },
   );

@@ -10,6 +10,7 @@ import { HandlerPrograms, ownHelper } from './handlers/handler-programs';
 import { UsermodeHelpers } from './handlers/usermode-helpers';
 import { type KeptDisks } from './restart/kept-disks';
 import { type Services } from './supervisor/services';
+import { hostMemory } from './process/memory-limit';
 
 /**
  * What this machine offers to the engine. `helper`: the usermode helper program, or `disabled`;
@@ -33,6 +34,7 @@ export function enginePorts(
       .catch((error: unknown) => handlers.notRun(command, resource, error));
   return {
     files,
+    memory: hostMemory,
     scheduler: queue,
     random: new SecureRandom(),
     disks: wrapDisks(files),

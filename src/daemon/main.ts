@@ -43,6 +43,7 @@ import { TRIAL_ANSWER } from './restart/trial-start';
 import { readRestartWait } from './restart/restarts';
 import { ownHelper } from './handlers/handler-programs';
 import { ENVIRONMENT_HELP } from './process/environment-help';
+import { followMemoryLimit } from './process/memory-limit';
 
 declare const __UDRBD_VERSION__: string | undefined;
 const release = typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown';
@@ -128,6 +129,7 @@ async function serve(options: Options): Promise<void> {
   if (!isTrial && choice.kind === 'on') becomeIoFlusher(command, predecessor.descriptors);
   acceptFrom(predecessor, env);
   enlargeThreadPool();
+  followMemoryLimit();
   const isInForeground = env.UDRBD_STARTED_BY === undefined && !isSupervised;
   const startedByCommand = env.UDRBD_STARTED_BY === 'command';
   delete env.UDRBD_STARTED_BY;

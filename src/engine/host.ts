@@ -23,6 +23,7 @@ import { type EventSubscriber, Notifier } from './notify/notifier';
 import { resourceSnapshot } from './notify/snapshot';
 import { type EnginePorts, type TimerHandle } from './ports';
 import { VolumeCopies } from './volume-copies';
+import { MemoryBudget } from './memory-budget';
 
 /** One resource, by its name or one of its minors; undefined: all, in the order of their creation. */
 type Scope = string | { readonly minor: number } | undefined;
@@ -31,6 +32,7 @@ export class Host implements HostState {
   readonly resources = new Map<string, Resource>();
   readonly minors = new Map<number, Device>();
   readonly endpoints = new Endpoints<Connection>();
+  readonly memory = this.ports.memory ?? new MemoryBudget();
   readonly notices = new Notifier();
   /** How many devices may sync at a time, 0 for all (data/resync/parallel-resyncs.ts). */
   readonly resyncLimit: { most: number; timer: TimerHandle | undefined } = { most: 0, timer: undefined };

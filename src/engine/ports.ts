@@ -11,6 +11,7 @@
 import { type SocketAddress } from '../control/contract/snapshot';
 import { type Membership } from '../control/contract/membership';
 import { type DiskLabel } from '../metadata/disk-label';
+import { type MemoryBudget } from './memory-budget';
 
 /** 0 is success; anything else is a positive errno of `Errno`. */
 export type ErrnoCode = number;
@@ -348,6 +349,8 @@ export interface EncryptedPeers {
 export interface EnginePorts {
   readonly knownDisks?: KnownDisks | undefined;
   readonly encryptedPeers?: EncryptedPeers | undefined;
+  /** Shared with the exports. Undefined: no limit. */
+  readonly memory?: MemoryBudget | undefined;
   readonly votes?: StoredVotes | undefined;
   readonly sharedMemory?: SharedMemory | undefined;
   readonly scheduler: Scheduler;

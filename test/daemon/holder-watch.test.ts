@@ -17,7 +17,7 @@ test('all who ask for the openers during a search share the next one', async () 
     services as Services,
   );
   let answers = 0;
-  const ask = (): Promise<number> => watch.refresh().then(() => answers++);
+  const ask = (): Promise<number> => watch.refresh([device]).then(() => answers++);
   void ask();
   await until('the first search', () => searches.length === 1);
   const others = Array.from({ length: 100 }, ask);

@@ -46,48 +46,55 @@ function feed(
 
 test('views of payloads that are held stay as they are, and slabs are used again', async () => {
   await fc.assert(
-    fc.property(lengths, sizes, fc.nat(6), (frames, pieces, mostHeld) => {
-      const pool = new SlabPool();
-      const memory = new ReceiveMemory(pool);
-      const reader = new ByteReader();
-      const held: Held[] = [];
-      let taken = 0;
-      let wanted = 0;
-      const letGo = (most: number): void => {
-        while (held.length > most) {
-          const one = held.shift();
-          if (one === undefined) break;
-          expect(isIntact(one)).toBe(true);
-          one.release();
-        }
-      };
-      const all = Buffer.concat(frames.map((length, index) => frame(index, length)));
-      feed(memory, all, pieces, (piece) => {
-        reader.push(piece);
-        for (;;) {
-          if (wanted === 0) {
-            const header = reader.take(4);
-            if (header === undefined) break;
-            wanted = Buffer.from(header).readUInt32BE() + 1;
+    fc.property(
+      lengths,
+      sizes,
+      fc.nat(6),
+      fc.constantFrom(0, 15, 16),
+      (frames, pieces, mostHeld, ofOthers) => {
+        const pool = new SlabPool();
+        for (let slab = 0; slab < ofOthers; slab++) pool.take(1 << 20);
+        const memory = new ReceiveMemory(pool);
+        const reader = new ByteReader();
+        const held: Held[] = [];
+        let taken = 0;
+        let wanted = 0;
+        const letGo = (most: number): void => {
+          while (held.length > most) {
+            const one = held.shift();
+            if (one === undefined) break;
+            expect(isIntact(one)).toBe(true);
+            one.release();
           }
-          const payload = reader.take(wanted - 1);
-          if (payload === undefined) break;
-          const slab = pool.hold(payload);
-          held.push({
-            bytes: payload,
-            value: taken % 251,
-            release: () => slab && pool.release(slab),
-          });
-          expect(payload.length).toBe(frames[taken]);
-          taken++;
-          wanted = 0;
-          letGo(mostHeld);
-        }
-        memory.makeRoom(reader);
-      });
-      expect(taken).toBe(frames.length);
-      letGo(0);
-    }),
+        };
+        const all = Buffer.concat(frames.map((length, index) => frame(index, length)));
+        feed(memory, all, pieces, (piece) => {
+          reader.push(piece);
+          for (;;) {
+            if (wanted === 0) {
+              const header = reader.take(4);
+              if (header === undefined) break;
+              wanted = Buffer.from(header).readUInt32BE() + 1;
+            }
+            const payload = reader.take(wanted - 1);
+            if (payload === undefined) break;
+            const slab = pool.hold(payload);
+            held.push({
+              bytes: payload,
+              value: taken % 251,
+              release: () => slab && pool.release(slab),
+            });
+            expect(payload.length).toBe(frames[taken]);
+            taken++;
+            wanted = 0;
+            letGo(mostHeld);
+          }
+          memory.makeRoom(reader);
+        });
+        expect(taken).toBe(frames.length);
+        letGo(0);
+      },
+    ),
     { numRuns: 60 },
   );
 });
@@ -162,4 +169,19 @@ test('without a window nothing is written over', async () => {
     memory.makeRoom(undefined);
   });
   expect(Buffer.concat(seen).equals(all)).toBe(true);
+});
+
+test('of hundreds of streams that have received a large frame, only a few keep a large slab', () => {
+  const pool = new SlabPool();
+  const bytes = frame(1, 1 << 20);
+  const kept = Array.from({ length: 100 }, () => {
+    const [memory, reader] = [new ReceiveMemory(pool), new ByteReader()];
+    feed(memory, bytes, Iterator.from(Array(100).fill(Infinity)), (piece) => {
+      reader.push(piece);
+      reader.take(bytes.length);
+      memory.makeRoom(reader);
+    });
+    return memory.space().buffer.byteLength;
+  });
+  expect(kept.reduce((sum, size) => sum + size)).toBeLessThan(40 << 20);
 });

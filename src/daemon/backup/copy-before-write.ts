@@ -159,7 +159,10 @@ export class CopyBeforeWrite implements Detour {
     this.disk.readForBackup(at, bytes, (error) => {
       for (let start = at; start < end; start += CHUNK) copying.delete(start);
       if (this.phase === 'ended') return old.release(bytes);
-      if (error !== 0) return this.fail(`the disk cannot be read at byte ${at} (errno ${error})`);
+      if (error !== 0) {
+        this.fail(`the disk cannot be read at byte ${at} (errno ${error})`);
+        return old.release(bytes);
+      }
       old.save(at, bytes);
       for (const each of waiting) this.advance(each);
     });

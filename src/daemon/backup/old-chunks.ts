@@ -5,6 +5,8 @@
 import { errorText } from '../../control/program/system-error';
 import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { type Scratch } from './scratch';
+import { MemoryShare } from '../../engine/memory-budget';
+import { hostMemory } from '../process/memory-limit';
 
 /** Bytes. */
 export const CHUNK = 4096;
@@ -26,7 +28,7 @@ export class OldChunks {
   private readonly saved: Int32Array;
   /** Saved, and not in the file yet; by offset. */
   private readonly inMemory = new Map<number, Uint8Array>();
-  private bytesInMemory = 0;
+  private readonly memory = new MemoryShare(hostMemory);
 
   constructor(
     readonly size: number,
@@ -49,15 +51,15 @@ export class OldChunks {
   }
 
   get hasRoom(): boolean {
-    return this.bytesInMemory < MOST_IN_MEMORY;
+    return this.memory.held < MOST_IN_MEMORY && this.memory.room > 0;
   }
   /** Memory for up to 1 MiB of whole chunks, which goes to `save` or `release`. */
   reserve(length: number): Uint8Array {
-    this.bytesInMemory += length;
+    this.memory.add(length);
     return pooledMemory(length);
   }
   release(bytes: Uint8Array): void {
-    this.bytesInMemory -= bytes.length;
+    this.memory.add(-bytes.length);
     giveBack(bytes);
     this.owner.onRoom();
   }
@@ -76,7 +78,11 @@ export class OldChunks {
         for (const start of starts) this.inMemory.delete(start);
         this.release(bytes);
       },
-      (error) => this.failed(error),
+      (error) => {
+        // The chunks stay readable until the backup has ended.
+        this.memory.add(-bytes.length);
+        this.failed(error);
+      },
     );
   }
 

@@ -73,6 +73,7 @@ export class BlockDevices implements ExportListener {
       services,
       kept: supervisor,
       onChanged,
+      deviceCount: () => this.served.size,
       openEvents: new OpenEvents(),
       track: (work) => this.track(work),
       onUseChanged: ({ device }) => {
@@ -175,7 +176,7 @@ export class BlockDevices implements ExportListener {
   ): void {
     const go = (): void => handle((reply) => this.whenSettled(() => respond(reply)));
     if (this.cleaning) this.whenSettled(() => this.attend(request, respond, handle));
-    else if (usersMatter(request)) this.refreshOpeners(go);
+    else if (usersMatter(request)) this.refresh(this.concerned(request), go);
     else if (request.command === 'resume-io') this.withFileSystems('resume', request.minor, respond, handle);
     else if (request.command === 'suspend-io' && request.bdevFreeze !== false)
       this.withFileSystems('suspend', request.minor, respond, handle);
@@ -188,15 +189,27 @@ export class BlockDevices implements ExportListener {
     handle: (respond: (reply: ControlReply) => void) => void,
   ): void {
     const resource = this.served.get(minor)?.device.resourceName ?? '';
-    const volumes = [...this.served.values()].filter(({ device }) => device.resourceName === resource);
-    void this.freezes[action](resource, volumes, () => new Promise(handle)).then((reply) =>
+    void this.freezes[action](resource, this.volumesOf(resource), () => new Promise(handle)).then((reply) =>
       this.whenSettled(() => respond(reply)),
     );
   }
-  /** Openers as they are at this moment; then `action`, when the engine has taken notice. */
-  refreshOpeners(action: () => void): void {
-    if (this.served.size === 0) action();
-    else void this.watch.refresh().then(action);
+  private volumesOf(resource: string | undefined): ServedDevice[] {
+    return [...this.served.values()].filter(({ device }) => device.resourceName === resource);
+  }
+  /** A search costs time for every process and device of the machine. No opener can keep a resource from being promoted. */
+  private concerned(request: ControlRequest): ServedDevice[] {
+    const volumes = this.volumesOf(
+      'resource' in request ? request.resource : this.served.get(request.minor)?.device.resourceName,
+    );
+    return request.command === 'primary' ? volumes.filter(({ seemsUsed }) => seemsUsed) : volumes;
+  }
+  /** The resource's openers as they are at this moment; then `action`, when the engine has taken notice. */
+  refreshOpeners(resource: string, action: () => void): void {
+    this.refresh(this.volumesOf(resource), action);
+  }
+  private refresh(devices: readonly ServedDevice[], action: () => void): void {
+    if (devices.length === 0) action();
+    else void this.watch.refresh(devices).then(action);
   }
 
   putBackNodes(): void {

@@ -53,6 +53,8 @@ export interface FrontEndOwner {
   readonly kept: KeptDescriptors;
   /** Of the backing disk, if that is a block device. */
   ioSizes(): IoSizes | undefined;
+  /** Bytes in one read or write of a new device. */
+  largestTransfer(): number;
   /** `cause` is for the log. Afterwards `rebuild` helps. */
   onLost(cause: string): void;
   /** The node is another file than before. */

@@ -94,7 +94,12 @@ export class FuseBlockDevice implements FrontEnd {
     const objection = this.node.objection();
     if (objection !== undefined) throw new Error(objection);
     try {
-      this.session = await FuseSession.mount(this.file, this.server, this.events);
+      this.session = await FuseSession.mount(
+        this.file,
+        this.server,
+        this.events,
+        this.owner.largestTransfer(),
+      );
       this.blockSize = this.server.blockSize;
       this.isEmpty = this.server.size === 0;
       this.attached = await this.session.probed(() =>

@@ -6,7 +6,7 @@ import { readAt } from '../../system/pinned-memory';
 import { writeQuickly } from '../../system/quick-writes';
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
 import { type Slab, slabPool } from '../network/receive-memory';
-import { READ_LIMIT, REQUEST_BUFFER } from './fuse-codec';
+import { readLimit, REQUEST_BUFFER } from './fuse-codec';
 import { RequestMemory } from './request-memory';
 
 /** Taken from the module once: a bundle looks up what is imported with every use. */
@@ -58,10 +58,15 @@ export class BurstLength {
 }
 
 /** Returns the descriptor by which the file system is served. `options` begin with `rootmode=`. */
-export async function openFuse(source: string, point: string, options: string): Promise<number> {
+export async function openFuse(
+  source: string,
+  point: string,
+  options: string,
+  largest?: number,
+): Promise<number> {
   const fd = fs.openSync('/dev/fuse', 'r+');
   try {
-    await mountFuse(source, point, `fd=${fd},user_id=0,group_id=0,${READ_LIMIT},${options}`);
+    await mountFuse(source, point, `fd=${fd},user_id=0,group_id=0,${readLimit(largest)},${options}`);
   } catch (error) {
     fs.closeSync(fd);
     throw error;
@@ -106,6 +111,9 @@ export class FuseChannel {
     this.close();
     setImmediate(() => this.reader.onEnd());
   };
+  get isCrowded(): boolean {
+    return this.memory.isCrowded;
+  }
   /** One user less. */
   release(slab: Slab): void {
     slabPool.release(slab);

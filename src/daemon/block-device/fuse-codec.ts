@@ -31,7 +31,7 @@ const REPLY_HEADER = 16;
 /** Bytes of one read or write at most. */
 export const MAX_TRANSFER = 1 << 20;
 /** An option of the mount. The reply to INIT limits reads only in pages, which have up to 64 KiB. */
-export const READ_LIMIT = `max_read=${MAX_TRANSFER}`;
+export const readLimit = (largest = MAX_TRANSFER): string => `max_read=${largest}`;
 /** The kernel refuses reads into less than this. */
 export const REQUEST_BUFFER = MAX_TRANSFER + 4096;
 /** Asynchronous requests the kernel gives us at a time. */
@@ -164,7 +164,7 @@ function replyOf(unique: Unique, payload: number): Buffer {
 }
 
 /** Undefined if the kernel speaks another major version; bytes are the whole INIT request. */
-export function initReply(unique: Unique, request: Buffer): Buffer | undefined {
+export function initReply(unique: Unique, request: Buffer, largest = MAX_TRANSFER): Buffer | undefined {
   if (request.length < REQUEST_HEADER + 8 || request.readUInt32LE(REQUEST_HEADER) !== PROTOCOL.major)
     return undefined;
   const bytes = replyOf(unique, 64);
@@ -176,7 +176,7 @@ export function initReply(unique: Unique, request: Buffer): Buffer | undefined {
   bytes.writeUInt32LE(ASYNC_READ | BIG_WRITES | ASYNC_DIO | MAX_PAGES, at + 12);
   bytes.writeUInt16LE(MAX_BACKGROUND, at + 16);
   bytes.writeUInt16LE(CONGESTION, at + 18);
-  bytes.writeUInt32LE(MAX_TRANSFER, at + 20);
+  bytes.writeUInt32LE(largest, at + 20);
   bytes.writeUInt32LE(1, at + 24);
   bytes.writeUInt16LE(MAX_TRANSFER / PAGE, at + 28);
   return bytes;

@@ -27,7 +27,7 @@ import {
   writeReply,
 } from './fuse-codec';
 import { TakenBytes } from './taken-bytes';
-import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
+import { giveBack, pooledCopy, pooledMemory } from '../../engine/disk/buffer-pool';
 import { detachMount } from '../../system/mounts';
 
 const ENOSYS = 38;
@@ -58,6 +58,7 @@ export class FuseSession {
     readonly file: string,
     private readonly server: TransferServer,
     private readonly events: SessionEvents,
+    private readonly largest?: number,
   ) {
     this.channel = new FuseChannel(fd, {
       onRequest: (slab, from, length) => this.onRequest(slab, from, length),
@@ -69,11 +70,16 @@ export class FuseSession {
   }
 
   /** Mounts over `file`, which is made if need be. Rejects with what mount(2) says. */
-  static async mount(file: string, server: TransferServer, events: SessionEvents): Promise<FuseSession> {
+  static async mount(
+    file: string,
+    server: TransferServer,
+    events: SessionEvents,
+    largest: number,
+  ): Promise<FuseSession> {
     fs.mkdirSync(path.dirname(file), { recursive: true, mode: 0o700 });
     fs.closeSync(fs.openSync(file, 'a', 0o600));
-    const fd = await openFuse('udrbd', file, 'rootmode=100600');
-    return new FuseSession(fd, file, server, events);
+    const fd = await openFuse('udrbd', file, 'rootmode=100600', largest);
+    return new FuseSession(fd, file, server, events, largest);
   }
 
   /** Serves what another daemon has mounted. Requests that it had read and not answered come again. */
@@ -111,7 +117,7 @@ export class FuseSession {
         this.begin(request, slab);
         break;
       case Opcode.INIT: {
-        const reply = initReply(request, bytes.subarray(from, from + length));
+        const reply = initReply(request, bytes.subarray(from, from + length), this.largest);
         this.canResend = offersResend(bytes.subarray(from, from + length));
         if (reply === undefined) this.answer(request, Errno.EIO);
         else this.channel.write([reply]);
@@ -176,13 +182,16 @@ export class FuseSession {
     if (++this.inFlight >= MAX_IN_FLIGHT) this.hasTooMany = true;
     if (kind === 'read' || kind === 'write') this.taken.add(wanted);
     if (this.hasTooMany || this.taken.isFull) this.channel.pause();
-    const kept = kind === 'write' ? slab : undefined;
+    const kept = kind === 'write' && !this.channel.isCrowded ? slab : undefined;
     if (kept !== undefined) kept.users++;
+    else if (kind === 'write' && data !== undefined) data = pooledCopy(data);
     this.server.transferNow(new FuseTransfer(this, request, kind, wanted, data, kept));
   }
-  finished({ kind, length }: Transfer, kept: Slab | undefined): void {
+  finished({ kind, length, data }: Transfer, kept: Slab | undefined): void {
     this.inFlight--;
     if (kept !== undefined) this.channel.release(kept);
+    // A peer's stream has sent or copied the data by the end of this event-loop iteration.
+    else if (kind === 'write' && data !== undefined) setImmediate(giveBack, data);
     if (kind === 'read' || kind === 'write') this.taken.remove(length);
     if (!this.hasTooMany || this.inFlight >= MAX_IN_FLIGHT / 2) return;
     this.hasTooMany = false;
@@ -240,7 +249,7 @@ class FuseTransfer implements Transfer, Unique {
   readonly uniqueHigh: number;
   readonly offset: number;
 
-  /** `kept`: what holds the data of a write. */
+  /** `kept`: what holds the data of a write, unless they were copied. */
   constructor(
     private readonly session: FuseSession,
     { uniqueLow, uniqueHigh, offset }: FuseRequest,

@@ -20,8 +20,9 @@ export class HolderWatch {
   private due = Infinity;
   private interval = LOOK;
   private last: Promise<void> = Promise.resolve();
-  /** One that has not begun. It serves all who ask until then: each looks at every device. */
+  /** One that has not begun. It serves all who ask until then, for the devices in `wanted`. */
   private nextRefresh: Promise<void> | undefined;
+  private readonly wanted = new Set<ServedDevice>();
   private readonly known: KnownHolders;
 
   /** `devices`: those that may be looked at now. */
@@ -42,11 +43,14 @@ export class HolderWatch {
     this.interval = AFTER_CLOSE;
     this.lookIn(AFTER_CLOSE);
   }
-  /** Resolves when the engine knows the openers as they are at this moment. */
-  refresh(): Promise<void> {
+  /** Resolves when the engine knows the openers of these devices as they are at this moment. */
+  refresh(devices: readonly ServedDevice[]): Promise<void> {
+    for (const served of devices) this.wanted.add(served);
     return (this.nextRefresh ??= this.inTurn(() => {
       this.nextRefresh = undefined;
-      return this.adjust(this.devices(), true);
+      const wanted = this.devices().filter((served) => this.wanted.has(served));
+      this.wanted.clear();
+      return this.adjust(wanted, true);
     }));
   }
   /** Resolves when no look is under way. */

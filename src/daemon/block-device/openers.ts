@@ -88,14 +88,17 @@ function usersInKernel(devices: readonly KernelDevice[], match: Match): [KernelD
   ];
 }
 
-/** Holders of each device, in one pass over /proc. Descriptors of the process `ignored` do not count. */
-function findHolders(devices: readonly KernelDevice[], ignored = process.pid): Holder[][] {
+/** udrbd's own processes have thousands of descriptors. They claim the block devices that they use, so the kernel tells of them. */
+const isDaemon = (pid: number): boolean => /^(drbdd \/|udrbd-superviso)/.test(commandOf(pid) ?? '');
+
+/** Holders of each device, in one pass over /proc. */
+function findHolders(devices: readonly KernelDevice[]): Holder[][] {
   const found = new Map<KernelDevice, Holder[]>(devices.map((device) => [device, []]));
   const match = matcher(devices);
   const pids = allPids();
   const mounts = mountedDevicesOfAll(pids.map((pid) => `/proc/${pid}`));
   for (const pid of pids) {
-    if (pid !== ignored)
+    if (!isDaemon(pid))
       for (const [device, holder] of descriptorsOf(pid, match)) found.get(device)?.push(holder);
     for (const { device, write, point } of mounts.get(`/proc/${pid}`) ?? [])
       found.get(device)?.push({ command: 'mount', pid, write, nonBlocking: false, mountPoint: point });

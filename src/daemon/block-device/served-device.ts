@@ -16,6 +16,7 @@ import { commandOf, type Holder, usersAmong } from './holders';
 import { UblkBlockDevice } from './ublk-block-device';
 import { type KeptDescriptors } from '../restart/supervisor-link';
 import { type Services } from '../supervisor/services';
+import { largestTransfer } from '../process/memory-limit';
 
 /** Processes whose names are remembered between their open and their close. */
 const MOST_NAMES = 64;
@@ -46,6 +47,7 @@ export interface DeviceContext {
   readonly openEvents: OpenEvents;
   readonly services: Services;
   readonly kept: KeptDescriptors;
+  deviceCount(): number;
   /** What the next daemon needs of the minor has changed. */
   onChanged(minor: number): void;
   /** Commands are answered when such work has ended. */
@@ -109,8 +111,10 @@ export class ServedDevice {
       },
       onRefused: (identity, write) => this.logRefusal(identity, write),
     });
+    const ordinal = context.deviceCount() + 1;
     const owner: FrontEndOwner = {
       minor,
+      largestTransfer: () => largestTransfer(ordinal),
       services: context.services,
       kept: context.kept,
       ioSizes: () => facts.ioSizes(minor),
@@ -126,6 +130,10 @@ export class ServedDevice {
         : new FuseBlockDevice(file, this.requests, this.node, owner);
   }
 
+  /** It has had requests, or its node was opened. Only a search finds who has opened it by another name, and done nothing yet. */
+  get seemsUsed(): boolean {
+    return this.requests.isOpen || this.names.size > 0;
+  }
   private async holders(): Promise<readonly Holder[]> {
     const { device } = this.block;
     return device === undefined ? [] : ((await this.context.services.findHolders([device]))[0] ?? []);
@@ -236,12 +244,11 @@ export class ServedDevice {
     if (changed) this.requests.forgetRefusals();
     const flagged = block.flag.set(kernelDevice, obstacle !== undefined && device.size > 0);
     if (flagged !== undefined) context.track(flagged.catch((error: unknown) => this.logError(error)));
-    const mayBeCached = this.requests.isOpen || this.names.size > 0;
     const resynced = context.facts.resyncedSectors(device.minor);
     const isStale =
       (changed && obstacle !== undefined) || (resynced !== this.resyncedSectors && !this.requests.isWritable);
     this.resyncedSectors = resynced;
-    if (isStale && mayBeCached)
+    if (isStale && this.seemsUsed)
       void Promise.resolve(block.flag.settled())
         .then(() => context.services.flushPageCache(kernelDevice))
         .catch((error: unknown) => this.logError(error));

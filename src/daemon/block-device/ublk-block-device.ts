@@ -19,7 +19,7 @@ import {
 } from './front-end';
 import { type KernelDevice } from './kernel-device';
 import { ReadOnlyFlag } from './read-only-flag';
-import { isUblkOf, linkOf, markOf, UBLK_DEPTH, UBLK_LARGEST, ublkName } from './ublk-device';
+import { isUblkOf, linkOf, markOf, UBLK_DEPTH, ublkName } from './ublk-device';
 import { UblkQueue } from './ublk-queue';
 
 const { recovery, reissue, userCopy, resize } = ublk.UblkFeature;
@@ -90,12 +90,13 @@ export class UblkBlockDevice implements FrontEnd {
     let id: number | undefined;
     try {
       const features = NEEDED_FEATURES | ((await ublk.ublkFeatures()) & resize);
-      id = await ublk.addUblk({ depth: UBLK_DEPTH, largest: UBLK_LARGEST, features, mark: markOf(file) });
+      const largest = owner.largestTransfer();
+      id = await ublk.addUblk({ depth: UBLK_DEPTH, largest, features, mark: markOf(file) });
       fs.rmSync(linkOf(file, id), { force: true });
       fs.symlinkSync(path.basename(file), linkOf(file, id));
       this.serve(new UblkQueue(id, DaemonRing.of(this.inputs)));
       this.limits = this.wantedLimits;
-      await ublk.startUblk(id, this.limits, UBLK_LARGEST, owner.ioSizes());
+      await ublk.startUblk(id, this.limits, largest, owner.ioSizes());
       await owner.services.tuneUblk(id, dirtyPageLimit());
       if (readOnly) await owner.services.setReadOnly(ublkName(id), true);
       this.node.create(ublkName(id));

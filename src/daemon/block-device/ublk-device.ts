@@ -9,8 +9,8 @@ import { ioctlNumber, processor } from '../../system/processor';
 import { deleteUblk, ublkMark } from '../../system/ublk';
 import { deviceIoctl, type KernelDevice, pageSettings, tune } from './kernel-device';
 
-/** Tags of the one queue, and bytes of a read or write. */
-export const [UBLK_DEPTH, UBLK_LARGEST] = [64, 1 << 20];
+/** Tags of the one queue. */
+export const UBLK_DEPTH = 64;
 /** Milliseconds. A request that takes longer only makes the kernel look whether the server is alive. */
 const LOOK_AT_SERVER = 1_000;
 

@@ -147,7 +147,7 @@ export class UblkQueue {
   }
   answer(tag: Tag, error: number): void {
     const { data, command } = tag;
-    if (this.isClosed) return;
+    if (this.isClosed) return this.taken.remove(data?.length ?? 0);
     const hasFailed = error !== 0 || (tag.kind === 'read' && !this.copy(tag));
     if (data !== undefined) giveBack(data);
     tag.data = undefined;

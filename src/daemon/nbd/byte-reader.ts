@@ -76,7 +76,9 @@ export class ByteReader implements ReceiveWindow {
   /** Takes the next `length` bytes, or undefined if there are not that many. */
   take(length: number): Uint8Array | undefined {
     const bytes = this.peek(length);
-    if (bytes !== undefined) this.at += length;
+    if (bytes === undefined) return undefined;
+    this.at += length;
+    this.wanted = 0;
     return bytes;
   }
   /** Drops up to `length` bytes; returns how many. */

@@ -4,7 +4,7 @@ import { Errno, type ByteStream, type ErrnoCode, type StreamReceiver } from '../
 import { ByteReader } from './byte-reader';
 import { type Agreement, Negotiation } from './negotiation';
 import { type DeviceDirectory } from './device-directory';
-import { type ReplyBudget, replyBudget } from './reply-budget';
+import { hostMemory } from '../process/memory-limit';
 import { Transmission } from './transmission';
 import { type SlabPool } from '../network/receive-memory';
 import { UnflushedWrites } from './unflushed-writes';
@@ -58,7 +58,7 @@ export class NbdConnection implements StreamReceiver {
     private readonly onGone: (connection: NbdConnection) => void,
     private readonly slabs?: SlabPool,
     private readonly identity: OpenerIdentity = { command: 'nbd', pid: 0 },
-    private readonly budget: ReplyBudget = replyBudget,
+    private readonly budget = hostMemory,
   ) {
     this.negotiation = new Negotiation(devices, {
       send: (bytes) => this.send(bytes),
@@ -191,6 +191,7 @@ export class NbdConnection implements StreamReceiver {
             if (!this.gone) this.stream.writeShared(bytes);
           },
           unreadBytes: () => (this.gone ? 0 : this.stream.stuckBytes),
+          queuedBytes: () => (this.gone ? 0 : this.stream.queuedBytes),
           onEnd: () => this.end(),
           onBroken: () => {
             this.stream.destroy();

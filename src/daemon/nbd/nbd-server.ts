@@ -18,7 +18,7 @@ import { identityOf } from './client-identity';
 import { type DeviceDirectory } from './device-directory';
 import { type ClientStream, type KeptConnection, NbdConnection } from './nbd-connection';
 import { isAllowed, type NetworkSettings } from './network-settings';
-import { replyBudget } from './reply-budget';
+import { hostMemory } from '../process/memory-limit';
 import { TlsEntrance } from './tls-entrance';
 
 const MAX_CONNECTIONS = 128;
@@ -61,7 +61,7 @@ export class NbdServer {
     private readonly scheduler: Scheduler,
     private readonly devices: DeviceDirectory,
     private readonly onError: (message: string) => void,
-    private readonly budget = replyBudget,
+    private readonly budget = hostMemory,
   ) {}
 
   /** Listens on a unix socket that only its owner may use; a stale one is removed. `prepare` gets each client's socket. */

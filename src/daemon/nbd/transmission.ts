@@ -1,7 +1,8 @@
 /**
  * The transmission phase of one connection: requests to an opener, answers in the order in which they are ready. A
  * connection is a read-only opener until its first write, trim or zero (architecture.md section 5). What is in flight is
- * bounded; a client that does not read its answers is not read from.
+ * bounded by the connection's share of the host's memory; a client that does not read its answers is not read from. A read or write that
+ * is larger than the share is served in pieces.
  */
 import { type Extent, type IoWaiter, type Opener } from '../../engine/application-io';
 import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
@@ -10,7 +11,7 @@ import { type ByteReader } from './byte-reader';
 import { type Agreement, type BitmapSource } from './negotiation';
 import { BASE_ALLOCATION, Command, CommandFlag, MAX_PAYLOAD, nbdError, NbdError } from './protocol';
 import { ReadInPieces } from './read-in-pieces';
-import { type ReplyBudget, type ReplyHolder, PIECE, SHARE } from './reply-budget';
+import { countedOfQueue, LEAST_SHARE, type MemoryBudget, MemoryShare } from '../../engine/memory-budget';
 import { decodeRequest, ReplyEncoder, requestHeaderBytes, type RequestHeader } from './request-codec';
 import { type UnflushedWrites } from './unflushed-writes';
 
@@ -21,8 +22,8 @@ const MAX_REQUESTS = 512;
 const MOST_EXTENTS = 256;
 /** The stream copies fewer bytes than this in any case. */
 const COPIED = 16 * 1024;
-/** Of an answer without data. */
-const LITTLE = 64;
+/** A read in pieces holds two of them. */
+const READ_PIECE = LEAST_SHARE / 2;
 
 export interface TransmissionTarget {
   readonly opener: Opener;
@@ -34,7 +35,7 @@ export interface TransmissionTarget {
   /** What is received lies in there, and is used again when nobody holds it. */
   readonly slabs: SlabPool | undefined;
   readonly unflushed: UnflushedWrites;
-  readonly budget: ReplyBudget;
+  readonly budget: MemoryBudget;
 }
 export interface TransmissionEvents {
   send(bytes: Uint8Array): void;
@@ -42,12 +43,24 @@ export interface TransmissionEvents {
   sendShared(bytes: Uint8Array): void;
   /** Answers that the network does not take, for the client does not read. */
   unreadBytes(): number;
+  /** These, and the answers that have not been offered to the network yet. */
+  queuedBytes(): number;
   /** The client wants to go, or does not speak NBD: end the connection when nothing is in flight. */
   onEnd(): void;
   /** An answer cannot be completed: the connection is of no use any more. */
   onBroken(): void;
   /** A request was answered: more may be taken. */
   onAnswered(): void;
+}
+
+/** A write that goes to the device in pieces. The piece that completes last carries the answer. */
+interface SplitWrite {
+  readonly offset: number;
+  /** Bytes that have been taken from the stream, and that have not completed or not even been taken. */
+  taken: number;
+  unfinished: number;
+  /** The first one; no further piece is written after it. */
+  error: number;
 }
 
 class Request implements IoWaiter {
@@ -63,6 +76,7 @@ class Request implements IoWaiter {
   slab: Slab | undefined;
   /** Of a flush: what it covers. */
   covers = 0;
+  pieceOf: SplitWrite | undefined;
 
   constructor(private readonly owner: Transmission) {}
   onIoDone(error: number): void {
@@ -70,7 +84,7 @@ class Request implements IoWaiter {
   }
 }
 
-export class Transmission implements ReplyHolder {
+export class Transmission {
   inFlight = 0;
   /** No further request is begun. */
   held = false;
@@ -78,7 +92,13 @@ export class Transmission implements ReplyHolder {
   private bytesToRead = 0;
   /** A large read that is answered bit by bit, and alone. */
   private pieces: ReadInPieces | undefined;
-  private waitsToBeAlone = false;
+  private readonly share = new MemoryShare(this.target.budget);
+  /** The room that the next request waits for, in bytes, unless it is alone. */
+  private awaitedRoom = 0;
+  /** Bytes of the payload, or of its next piece, that are being received. */
+  private receiving = 0;
+  private split: SplitWrite | undefined;
+  private stopped = false;
   private ended = false;
   /** Payload of a refused write that is still to be read past. */
   private skipping = 0;
@@ -101,11 +121,11 @@ export class Transmission implements ReplyHolder {
     private readonly events: TransmissionEvents,
   ) {
     this.encoder = new ReplyEncoder(agreement);
-    target.budget.join(this);
   }
 
-  get replyBytes(): number {
-    return this.bytesToRead + this.events.unreadBytes() + (this.pieces === undefined ? 0 : 2 * PIECE);
+  private countMemory(): void {
+    const waiting = this.stopped ? 0 : this.receiving + countedOfQueue(this.events.queuedBytes());
+    this.share.hold(this.bytesInFlight + waiting + (this.pieces === undefined ? 0 : 2 * READ_PIECE));
   }
 
   /** Every request of which anything was taken is answered. */
@@ -116,14 +136,18 @@ export class Transmission implements ReplyHolder {
   get saturated(): boolean {
     if (this.held && !this.headerTaken) return true;
     if (this.bytesInFlight >= MAX_BYTES || this.inFlight >= MAX_REQUESTS) return true;
-    if (this.pieces !== undefined || (this.waitsToBeAlone && this.inFlight > 0)) return true;
-    const { replyBytes } = this;
-    return replyBytes >= MAX_BYTES || (replyBytes >= SHARE && !this.target.budget.hasRoomFor(0));
+    if (this.pieces !== undefined || this.bytesToRead + this.events.unreadBytes() >= MAX_BYTES) return true;
+    // What is being received has its memory already.
+    if (this.receiving > 0) return false;
+    const { room } = this.share;
+    return room <= 0 || (this.inFlight > 0 && room < this.awaitedRoom);
   }
   /** Takes requests until there are no more, or no more may be taken. */
   advance(reader: ByteReader): void {
     this.pieces?.goOn();
+    do this.countMemory();
     while (!this.ended && !this.saturated && this.step(reader));
+    this.countMemory();
   }
   private step(reader: ByteReader): boolean {
     if (this.skipping > 0) {
@@ -142,17 +166,12 @@ export class Transmission implements ReplyHolder {
       reader.skip(bytes);
       this.headerTaken = true;
     }
-    this.waitsToBeAlone =
-      this.inFlight > 0 && header.command === Command.READ && this.isTooMuch(header.length);
-    if (this.waitsToBeAlone) return false;
-    let payload: Uint8Array | undefined;
+    if (header.command === Command.READ && this.awaitsRoom(header.length)) return false;
     if (header.command === Command.WRITE) {
       // More than an export's largest block was never allowed; beyond reason the stream is not worth reading.
       if (header.length > 0xffffffff) return this.end();
-      if (header.length <= MAX_PAYLOAD) {
-        payload = reader.take(header.length);
-        if (payload === undefined) return false;
-      } else this.skipping = header.length;
+      if (header.length <= MAX_PAYLOAD) return this.takePayload(reader);
+      this.skipping = header.length;
     } else if (this.agreement.extended && (header.flags & CommandFlag.PAYLOAD_LEN) !== 0) {
       // A payload we do not know is read past.
       if (header.length > 0xffffffff) return this.end();
@@ -160,12 +179,37 @@ export class Transmission implements ReplyHolder {
     }
     if (this.skipping > 0) return true;
     this.headerTaken = false;
-    this.begin(payload, reader);
+    this.begin(undefined, reader);
     return true;
   }
-  /** To be read at once, as things are now. */
-  private isTooMuch(length: number): boolean {
-    return length > SHARE && !this.target.budget.hasRoomFor(length);
+  private awaitsRoom(bytes: number): boolean {
+    this.awaitedRoom = this.inFlight > 0 && this.share.room < bytes ? bytes : 0;
+    return this.awaitedRoom > 0;
+  }
+  /** Begins the write whose header was taken, or as much of it as there is room for. False: that has to wait. */
+  private takePayload(reader: ByteReader): boolean {
+    const { header, share } = this;
+    const rest = header.length - (this.split?.taken ?? 0);
+    if (this.receiving === 0) {
+      if (this.awaitsRoom(rest <= share.most ? rest : LEAST_SHARE)) return false;
+      const { room } = share;
+      this.receiving =
+        rest <= room ? rest : Math.min(rest, Math.max(LEAST_SHARE, room - (room % LEAST_SHARE)));
+    }
+    const payload = reader.take(this.receiving);
+    if (payload === undefined) return false;
+    this.receiving = 0;
+    this.headerTaken = payload.length < rest;
+    if (this.headerTaken)
+      this.split ??= {
+        offset: header.offset,
+        taken: 0,
+        unfinished: header.length,
+        error: this.objection(header),
+      };
+    this.begin(payload, reader);
+    if (!this.headerTaken) this.split = undefined;
+    return true;
   }
   private end(): false {
     this.ended = true;
@@ -174,7 +218,7 @@ export class Transmission implements ReplyHolder {
   }
 
   private begin(payload: Uint8Array | undefined, reader: ByteReader): void {
-    const { header } = this;
+    const { header, split } = this;
     if (header.command === Command.DISC) {
       this.end();
       return;
@@ -184,18 +228,20 @@ export class Transmission implements ReplyHolder {
     request.flags = header.flags;
     request.cookieHigh = header.cookieHigh;
     request.cookieLow = header.cookieLow;
-    request.offset = header.offset;
-    request.length = header.length;
+    request.offset = header.offset + (split?.taken ?? 0);
+    request.length = payload?.length ?? header.length;
+    request.pieceOf = split;
+    if (split !== undefined) split.taken += request.length;
     request.data = payload;
     request.slab = payload && this.target.slabs?.hold(reader);
     this.inFlight++;
     this.bytesInFlight += payload?.length ?? 0;
-    const error = this.objection(request);
+    const error = split?.error ?? this.objection(header);
     if (error !== 0) this.answered(request, error);
     else this.start(request);
   }
   /** An NBD error for what cannot be done, 0 for what may be tried. */
-  private objection(request: Request): number {
+  private objection(request: RequestHeader): number {
     const { command, flags } = request;
     const allowed = allowedFlags(command, this.agreement);
     if (allowed === undefined || (flags & ~allowed) !== 0) return NbdError.EINVAL;
@@ -218,14 +264,13 @@ export class Transmission implements ReplyHolder {
   private start(request: Request): void {
     switch (request.command) {
       case Command.READ:
-        if (this.inFlight === 1 && this.isTooMuch(request.length)) {
+        if (this.inFlight === 1 && request.length > Math.max(LEAST_SHARE, this.share.room)) {
           this.readInPieces(request);
           break;
         }
         request.data = pooledMemory(request.length);
         this.bytesInFlight += request.length;
         this.bytesToRead += request.length;
-        this.target.budget.take(request.length);
         this.target.opener.read(request.offset, request.data, request);
         break;
       case Command.WRITE:
@@ -252,8 +297,8 @@ export class Transmission implements ReplyHolder {
   private readInPieces(request: Request): void {
     const { events, encoder, target } = this;
     const { cookieHigh, cookieLow, offset, length } = request;
-    this.pieces = new ReadInPieces(target.opener, offset, length, PIECE, {
-      isFull: () => events.unreadBytes() >= PIECE,
+    this.pieces = new ReadInPieces(target.opener, offset, length, READ_PIECE, {
+      isFull: () => events.unreadBytes() > READ_PIECE,
       onPiece: (bytes, isFirst) => {
         if (isFirst) events.send(encoder.readHeader(cookieHigh, cookieLow, offset, length));
         events.sendShared(bytes);
@@ -270,8 +315,9 @@ export class Transmission implements ReplyHolder {
   }
   /** Nobody waits for answers any more. */
   stop(): void {
-    this.target.budget.leave(this);
+    this.stopped = true;
     this.pieces?.stop();
+    this.countMemory();
   }
   private write(request: Request): void {
     const { opener } = this.target;
@@ -328,6 +374,15 @@ export class Transmission implements ReplyHolder {
     else opener.flush({ onIoDone: () => answer([]) });
   }
   answered(request: Request, error: number): void {
+    const { pieceOf } = request;
+    if (pieceOf === undefined) return this.answer(request, error);
+    pieceOf.error ||= error;
+    pieceOf.unfinished -= request.length;
+    if (pieceOf.unfinished > 0) return this.forget(request);
+    request.offset = pieceOf.offset;
+    this.answer(request, pieceOf.error);
+  }
+  private answer(request: Request, error: number): void {
     const { encoder, events } = this;
     const { cookieHigh, cookieLow, offset, data } = request;
     if (error === 0) this.noteFlushed(request);
@@ -359,7 +414,7 @@ export class Transmission implements ReplyHolder {
     const bytes = request.data?.length ?? 0;
     this.bytesInFlight -= bytes;
     if (request.command === Command.READ) this.bytesToRead -= bytes;
-    this.target.budget.take(LITTLE);
+    this.countMemory();
     request.data = undefined;
     if (request.slab !== undefined) this.target.slabs?.release(request.slab);
     request.slab = undefined;

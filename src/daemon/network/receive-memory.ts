@@ -13,6 +13,10 @@ const LARGE = 2 * 1024 * 1024 + 8192;
 export const SLAB_TURN = 256 * 1024;
 /** Free slabs that are kept: eight requests of 1 MiB need that many, and others would be garbage by the megabyte. */
 const MOST_SPARE = 10;
+/** Bytes of large slabs in use at which a pool is crowded: hundreds of streams cannot each keep 2 MiB. */
+const CROWDED = 32 * 1024 * 1024;
+/** The slabs of a crowded pool: each fits a payload of a power of two, and the next header. */
+const SIZES = [128, 256, 512, 1024].map((kib) => kib * 1024 + 8192).concat(LARGE);
 
 export interface Slab {
   readonly bytes: Buffer;
@@ -28,15 +32,22 @@ const slabSize = (wanted: number): number => (wanted <= SMALL ? SMALL : Math.max
 
 /** Slabs whose users are counted. */
 export class SlabPool {
-  private readonly spare: Slab[] = [];
+  /** By size. */
+  private readonly spare = new Map<number, Slab[]>(SIZES.map((size) => [size, []]));
+  private largeBytes = 0;
   private readonly used = new Map<ArrayBufferLike, Slab>();
   /** That was looked for last. */
   private last: Slab | undefined;
 
-  /** A slab of `size` bytes or more, with one user. */
-  take(size: number): Slab {
-    const spare = size > SMALL && size <= LARGE ? this.spare.pop() : undefined;
-    const slab = spare ?? newSlab(slabSize(size));
+  get isCrowded(): boolean {
+    return this.largeBytes >= CROWDED;
+  }
+  /** A slab of `wanted` bytes or more, with one user. */
+  take(wanted: number): Slab {
+    const fitting = this.isCrowded && wanted > SMALL ? SIZES.find((one) => one >= wanted) : undefined;
+    const size = fitting ?? slabSize(wanted);
+    const slab = this.spare.get(size)?.pop() ?? newSlab(size);
+    if (size > SMALL) this.largeBytes += size;
     slab.users = 1;
     this.used.set(slab.bytes.buffer, slab);
     return slab;
@@ -52,17 +63,19 @@ export class SlabPool {
     if (slab !== undefined) slab.users++;
     return slab;
   }
-  /** Others may keep views of it for ever. */
-  forget(slab: Slab): void {
-    this.used.delete(slab.bytes.buffer);
+  /** Others may keep views of it for ever. False: it was not counted any more. */
+  forget(slab: Slab): boolean {
+    const wasUsed = this.used.delete(slab.bytes.buffer);
+    if (wasUsed && slab.onUnused === undefined && slab.bytes.length > SMALL)
+      this.largeBytes -= slab.bytes.length;
     this.last = undefined;
+    return wasUsed;
   }
   release(slab: Slab): void {
     if (--slab.users > 0) return;
     if (slab.onUnused !== undefined) return slab.onUnused();
-    this.last = undefined;
-    if (!this.used.delete(slab.bytes.buffer)) return;
-    if (slab.bytes.length === LARGE && this.spare.length < MOST_SPARE) this.spare.push(slab);
+    const spare = this.forget(slab) ? this.spare.get(slab.bytes.length) : undefined;
+    if (spare !== undefined && spare.length < MOST_SPARE) spare.push(slab);
   }
 }
 
@@ -110,6 +123,9 @@ export class ReceiveMemory {
       return;
     }
     const { missing } = window;
+    // The stream may fall idle now, and its memory can be changed only after a read.
+    if (this.pool?.isCrowded === true && this.slab.bytes.length > SMALL && kept + missing <= SMALL / 2)
+      return this.moveToNew(window, kept, SMALL);
     if (kept === 0 && this.slab.users === 1 && !this.full) {
       this.at = 0;
       return;
@@ -122,16 +138,23 @@ export class ReceiveMemory {
   private move(window: ReceiveWindow, kept: number, size: number): void {
     const { slab, at } = this;
     const small = slab.bytes.length <= SMALL;
-    if (slab.users === 1 && slab.bytes.length >= size && !(small && this.full)) {
-      slab.bytes.copyWithin(0, at - kept, at);
-      this.at = kept;
-    } else {
-      const next = this.newSlab(this.full || slab.users > 1 ? Math.max(size, LARGE) : size);
-      slab.bytes.copy(next.bytes, 0, at - kept, at);
-      this.change(next, kept);
-    }
+    const mayGrow = this.pool?.isCrowded !== true;
+    if (slab.users > 1 || slab.bytes.length < size || (small && this.full && mayGrow))
+      return this.moveToNew(
+        window,
+        kept,
+        mayGrow && (this.full || slab.users > 1) ? Math.max(size, LARGE) : size,
+      );
+    slab.bytes.copyWithin(0, at - kept, at);
+    this.at = kept;
     this.full = false;
-    window.moveTo(this.slab.bytes.subarray(0, kept));
+    window.moveTo(slab.bytes.subarray(0, kept));
+  }
+  private moveToNew(window: ReceiveWindow, kept: number, size: number): void {
+    const next = this.newSlab(size);
+    this.slab.bytes.copy(next.bytes, 0, this.at - kept, this.at);
+    this.change(next, kept);
+    window.moveTo(next.bytes.subarray(0, kept));
   }
   private change(slab: Slab, at: number): void {
     this.pool?.release(this.slab);

@@ -1,9 +1,9 @@
 /** The kernel frees memory by writing to the worker's block devices. So the worker must never wait for that, nor be killed for it. */
 import fs from 'node:fs';
-import os from 'node:os';
 import { type Log } from '../../engine/ports';
 import { replaceProgram } from '../../system/descriptors';
 import { isIoFlusher, lockProgramPages, setIoFlusher } from '../../system/processes';
+import { limitOfCgroupV1 } from './memory-limit';
 
 const OOM_SCORE = '/proc/self/oom_score_adj';
 const [NEVER, LAST] = ['-1000', '-900'];
@@ -25,20 +25,14 @@ export function becomeIoFlusher(command: readonly string[], kept: readonly numbe
   if (!isIoFlusher() && setIoFlusher(true) && isIoFlusher()) replaceProgram(command, process.env, kept);
 }
 
-/** Bytes; undefined without a memory limit of cgroup v1. Under one, whoever needs a page may have to wait for write-back. */
-function limitOfCgroupV1(): number | undefined {
-  const read = (file: string): string => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8') : '');
-  const group = /^\d+:(?:\w+,)*memory(?:,\w+)*:(.*)$/m.exec(read('/proc/self/cgroup'))?.[1];
-  if (group === undefined) return undefined;
-  // A container sees its own group at the top.
-  const statistics =
-    read(`/sys/fs/cgroup/memory${group}/memory.stat`) || read('/sys/fs/cgroup/memory/memory.stat');
-  const limit = Number(/^hierarchical_memory_limit (\d+)$/m.exec(statistics)?.[1]);
-  return limit < os.totalmem() ? limit : undefined;
+/**
+ * Bytes of dirty pages that a block device may have, so that there are always clean ones to take; 0: no limit is needed. Under a limit
+ * of cgroup v1, whoever needs a page may have to wait for write-back.
+ */
+export function dirtyPageLimit(): number {
+  const limit = isIoFlusher() ? Infinity : limitOfCgroupV1();
+  return limit === Infinity ? 0 : Math.floor(limit / 32);
 }
-
-/** Bytes of dirty pages that a block device may have, so that there are always clean ones to take; 0: no limit is needed. */
-export const dirtyPageLimit = (): number => (isIoFlusher() ? 0 : Math.floor((limitOfCgroupV1() ?? 0) / 32));
 
 /** Logs what this process may not have. */
 export function protectMemory(log: Log): void {

@@ -28,7 +28,7 @@ const MOST_IN_LOG = 1 << 19;
 const sendBuffer = ({ options }: Connection): number => Math.max(SEND_BUFFER, options.sndbufSize);
 
 export const isQueueFull = (connection: Connection): boolean =>
-  connection.link.queuedDataBytes > sendBuffer(connection);
+  connection.link.queuedDataBytes > sendBuffer(connection) || connection.link.exceedsShare;
 
 /** Under protocol A only a full send buffer slows the writer. It fills when a peer with a slow disk stops reading (receive-buffers.ts). */
 export const isSendBufferFull = ({ peerDevices }: Device): boolean => peerDevices.some(holdsWriterBack);

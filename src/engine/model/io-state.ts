@@ -16,8 +16,12 @@ import { SentReplies } from './sent-replies';
 import { SentWrites } from './sent-writes';
 import { type MovableTimer } from './waiters';
 import { type WriteRequest } from './write-request';
+import { type MemoryShare } from '../memory-budget';
 
 export class ResourceIo {
+  /** `retained`: the data of completed writes, until they are on stable storage (retained-data.ts). */
+  constructor(readonly retained: MemoryShare) {}
+
   // --- transfer log: writes that are not done on every peer, oldest first
   logHead: WriteRequest | undefined;
   logTail: WriteRequest | undefined;
@@ -27,8 +31,6 @@ export class ResourceIo {
   epochWrites = 0;
   barrierTimer: MovableTimer | undefined;
   readonly writes = new RequestTable<WriteRequest>();
-  /** Bytes of completed writes that are retained until they are on stable storage (retained-data.ts). */
-  retainedBytes = 0;
   readonly reads = new RequestTable<ReadRequest>();
 
   // --- peer acks (engine.md 10.5): the newest done write whose ack is not sent
@@ -56,6 +58,9 @@ export class ResourceIo {
 }
 
 export class ConnectionIo {
+  /** `buffers`: the data of the peer's writes and reads (receive-buffers.ts). */
+  constructor(readonly buffers: MemoryShare) {}
+
   // --- sending
   readonly sentWrites = new SentWrites();
   /** Scheduler time of the last P_BARRIER. */
@@ -79,7 +84,7 @@ export class ConnectionIo {
   bitsSetUpTo = 0;
   /** The position at which another disk last joined the peer's write stream (`markJoin`). */
   lastJoin = 0;
-  /** Data of received writes that are not on the disk yet, and the pause of the data stream while they exceed max-buffers. */
+  /** Data of received writes that are not on the disk yet, and the pause of the data stream while there are too many. */
   bufferedBytes = 0;
   bufferPause: { readonly generation: number; timer: TimerHandle } | undefined;
   /** Submitted peer writes and reads whose disk I/O is in flight. */

@@ -33,6 +33,7 @@ import { StoredVote } from './stored-vote';
 import { type VotersReport } from './voters-report';
 import { ResourceScheduler } from './resource-scheduler';
 import { type ControlReply } from '../../control/contract/requests';
+import { type MemoryBudget, MemoryShare } from '../memory-budget';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -47,7 +48,7 @@ export interface HostSettings {
   readonly trustsNetwork?: boolean | undefined;
   readonly exportListener?: ExportListener;
   /** For front ends that report no close, as a loop device: closes what is no longer open. `done` is an engine input of its own. */
-  readonly lookAtOpeners?: (done: () => void) => void;
+  readonly lookAtOpeners?: (done: () => void, resource: string) => void;
   /** Internal meta-data were moved to the new end of their disk. */
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
   /** Something that the next daemon has to know has changed without an event. */
@@ -68,6 +69,7 @@ export interface HostState {
   readonly settings: HostSettings;
   readonly actions: Actions;
   readonly notices: Notices;
+  readonly memory: MemoryBudget;
   readonly resources: Map<string, Resource>;
   readonly minors: Map<number, Device>;
   readonly endpoints: Endpoints<Connection>;
@@ -158,7 +160,7 @@ export class Resource {
   violation: string | undefined;
   readonly transaction = new TransactionState();
   readonly twopc = new ResourceTwopc();
-  readonly io = new ResourceIo();
+  readonly io = new ResourceIo(new MemoryShare(this.host.memory));
   readonly scheduler = new ResourceScheduler(this.host.ports.scheduler, (error) =>
     this.host.actions.onException(this, error),
   );
@@ -256,8 +258,8 @@ export class Connection {
   /** Position in the peer's stream of writes, sectors. */
   lastDagtag = 0;
   lastReconnectTime = 0;
-  readonly link = new PeerLink();
-  readonly io = new ConnectionIo();
+  readonly link = new PeerLink(new MemoryShare(this.resource.host.memory));
+  readonly io = new ConnectionIo(new MemoryShare(this.resource.host.memory));
 
   constructor(
     readonly resource: Resource,

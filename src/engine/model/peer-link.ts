@@ -18,6 +18,7 @@ import {
 } from '../ports';
 import { type HandshakeTurn } from './handshake-turns';
 import { type HeldStream } from './held-stream';
+import { countedOfQueue, type MemoryShare } from '../memory-budget';
 
 /** The phase of a connection's two TCP streams (engine.md 5.1-5.3). */
 export type LinkPhase =
@@ -113,6 +114,17 @@ export class PeerLink {
   private scratch = new Uint8Array(SCRATCH_BYTES);
   private scratchView = new DataView(this.scratch.buffer);
 
+  /** `unsent`: what the data stream has queued. */
+  constructor(private readonly unsent: MemoryShare) {}
+
+  /** The data stream has queued more than its share of the host's memory. */
+  get exceedsShare(): boolean {
+    this.countUnsent();
+    return this.unsent.room < 0;
+  }
+  private countUnsent(): void {
+    this.unsent.hold(countedOfQueue(this.queuedDataBytes));
+  }
   get up(): boolean {
     return this.data !== undefined;
   }
@@ -196,11 +208,13 @@ export class PeerLink {
   sendDataBytes(bytes: Uint8Array): void {
     this.dataBytes += bytes.length;
     this.data?.write(bytes);
+    if (bytes.length >= 512) this.countUnsent();
   }
   /** As `sendDataBytes`; `bytes` stay as they are until the inputs under way are handled. */
   sendSharedData(bytes: Uint8Array): void {
     this.dataBytes += bytes.length;
     this.data?.writeShared(bytes);
+    this.countUnsent();
   }
   sendControlBytes(bytes: Uint8Array): void {
     this.controlBytes += bytes.length;
@@ -277,6 +291,7 @@ export class PeerLink {
     this.data = undefined;
     this.control = undefined;
     this.dataPauses = 0;
+    this.countUnsent();
   }
   private send(stream: ByteStream | undefined, packet: Packet): void {
     if (stream === undefined) return;
@@ -321,7 +336,7 @@ export class PeerLink {
       onClosed: (error) => {
         if (live()) closed(error);
       },
-      onDrained: () => undefined,
+      onDrained: () => this.countUnsent(),
     });
   }
 }

@@ -6,6 +6,8 @@ import { type Interval, IntervalKind } from './interval-set';
 import { type PeerDevice } from './objects';
 import { emptyPlan, LinkWindow, type RatePlan, type RateSettings } from './rate-controller';
 import { addRange, type SectorRange } from '../sector-range';
+import { addRange, type SectorRange } from './sector-range';
+import { MemoryShare } from '../memory-budget';
 
 const MOST_DATA_SECTORS = 2048;
 
@@ -179,6 +181,8 @@ export class TargetRun extends CountedRun {
   inFlight = 0;
   arrived = 0;
   writing = 0;
+  /** What is asked for or being written. */
+  readonly memory = new MemoryShare(this.peerDevice.resource.host.memory);
   /** Replies being written, local reads for checksums. */
   working = 0;
   /** Requests for holes that are not finished. */
@@ -228,6 +232,7 @@ export class TargetRun extends CountedRun {
   enter(kind: TargetStage['kind']): TargetStage {
     if (!this.stopped) this.stage = { kind };
     if (kind === 'stopped') this.setTimer(undefined);
+    this.countMemory();
     return this.stage;
   }
   override pause(): void {
@@ -275,11 +280,13 @@ export class TargetRun extends CountedRun {
   noteAsked(request: ResyncRequest): void {
     this.bySector.set(request.sector, request);
     this.inFlight += request.weight;
+    this.countMemory();
     if (request.isForHole) this.holeRequests++;
   }
   noteAnswered(request: ResyncRequest): void {
     if (this.bySector.get(request.sector) === request) this.bySector.delete(request.sector);
     this.inFlight -= request.weight;
+    this.countMemory();
     this.arrived += request.weight;
     if (request.isForHole) this.holeRequests--;
   }
@@ -291,6 +298,10 @@ export class TargetRun extends CountedRun {
   }
   countWriting(sectors: number): void {
     this.writing += sectors;
+    this.countMemory();
+  }
+  private countMemory(): void {
+    this.memory.hold(this.stopped ? 0 : (this.inFlight + this.writing) * 512);
   }
 }
 

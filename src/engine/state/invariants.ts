@@ -55,7 +55,7 @@ const ofDevices: readonly Invariant<DeviceChange>[] = [
         io.suspendCount,
         io.upperPending,
         io.toResend,
-        resource.io.retainedBytes,
+        resource.io.retained.held,
         resource.io.logLength,
       ) >= 0,
   ],

@@ -13,7 +13,10 @@ export function onPrepareInTurn(from: Connection, packet: Prepare): void {
   const { lookAtOpeners } = resource.host.settings;
   const prepare = (): void => onPrepare(from, packet);
   if (lookAtOpeners !== undefined && leavesPrimary(from, packet))
-    lookAtOpeners(putOff(from, () => (resource.demotions > 0 ? askToRetry(from, packet) : prepare())));
+    lookAtOpeners(
+      putOff(from, () => (resource.demotions > 0 ? askToRetry(from, packet) : prepare())),
+      resource.name,
+    );
   else if (isKeptOutByReaders(from, packet)) {
     const patience = resource.options.autoPromoteTimeout * 100;
     whenStateOrAfter(resource, patience, () => !hasReaders(resource), putOff(from, prepare));

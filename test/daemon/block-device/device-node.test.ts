@@ -80,7 +80,7 @@ onMachine('openers are found, with how they opened it, and are missed when they 
   await withLoop(({ dev, files, loop }) => {
     const node = new DeviceNode(dev, 3, files);
     node.create(loop);
-    const holders = () => searches.findHolders([loop], 0)[0] ?? [];
+    const holders = () => searches.findHolders([loop])[0] ?? [];
     const isThere = (holder?: Holder) => holder && searches.areStillThere([[loop, holder]])[0];
     expect(holders()).toEqual([]);
     const reader = fs.openSync(node.path, fs.constants.O_RDONLY | fs.constants.O_NONBLOCK);

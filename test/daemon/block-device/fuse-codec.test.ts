@@ -9,7 +9,7 @@ import {
   MAX_TRANSFER,
   Opcode,
   openReply,
-  READ_LIMIT,
+  readLimit,
   replyHeader,
   statfsReply,
   writeReply,
@@ -105,7 +105,7 @@ test.each([4096, 16384, 65536])('with pages of %i bytes, the largest read of the
   const greeting = Buffer.alloc(64);
   greeting.writeUInt32LE(7, 0);
   const maxPages = initReply(mark(3), request(Opcode.INIT, greeting))?.readUInt16LE(16 + 28) ?? 0;
-  const maxRead = Number(/^max_read=(\d+)$/.exec(READ_LIMIT)?.[1]);
+  const maxRead = Number(/^max_read=(\d+)$/.exec(readLimit())?.[1]);
   const largest = Math.min(maxPages * page, maxRead);
   expect(largest).toBe(MAX_TRANSFER);
   expect(decodeRequest(request(Opcode.READ, transferBody(0, largest)), emptyRequest())).toBe(true);

@@ -7,7 +7,7 @@ import path from 'node:path';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
 import { SingleDevice } from '../../../src/daemon/nbd/device-directory';
 import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
-import { ReplyBudget } from '../../../src/daemon/nbd/reply-budget';
+import { MemoryBudget } from '../../../src/engine/memory-budget';
 import { pause, until } from '../../until';
 import { throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
@@ -25,7 +25,7 @@ beforeEach(async () => {
   const queue = new InputQueue(throwing);
   device = new MemoryDevice(queue, SIZE);
   for (let at = 0; at < SIZE; at += 4) device.bytes.writeUInt32BE(at, at);
-  const budget = new ReplyBudget(2 * MiB);
+  const budget = new MemoryBudget(2 * MiB);
   server = new NbdServer(queue, queue, new SingleDevice(device), throwing, budget);
   server.listenUnix(path.join(folder, 'nbd'));
   await until('the socket', () => fs.existsSync(path.join(folder, 'nbd')));

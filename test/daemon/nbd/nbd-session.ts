@@ -5,6 +5,7 @@ import { NbdConnection } from '../../../src/daemon/nbd/nbd-connection';
 import { type ByteStream, type StreamReceiver } from '../../../src/engine/ports';
 import { throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
+import { type MemoryBudget } from '../../../src/engine/memory-budget';
 
 const endpoint = { family: 'ipv4', host: '0.0.0.0', port: 0 } as const;
 
@@ -51,12 +52,15 @@ export class Session {
   gone = false;
   private at = 0;
 
-  constructor(size: number) {
+  constructor(size: number, budget?: MemoryBudget) {
     this.device = new MemoryDevice(this.queue, size);
     const connection = new NbdConnection(
       new SingleDevice(this.device),
       this.stream,
       () => (this.gone = true),
+      undefined,
+      undefined,
+      budget,
     );
     this.queue.input(() => connection.start());
   }

@@ -205,7 +205,7 @@ test('what is kept is bounded: beyond that a write is answered when it is durabl
   const [server] = servers;
   if (server === undefined) throw new Error('no server');
   const file = client.open(true);
-  const kept = (): number => client.engine.resources.get('r0')?.io.retainedBytes ?? -1;
+  const kept = (): number => client.engine.resources.get('r0')?.io.retained.held ?? -1;
   server.machine.faults(DISK).slowest = 20;
   let most = 0;
   let done = 0;

@@ -22,12 +22,15 @@ export function watchCongestion({ connection, device }: PeerDevice): void {
  * Resync data count only when they fill the send buffer. The kernel module always counts them, so that any write can end a resync that
  * uses the link well.
  */
-function thresholdReached(connection: Connection, { backing }: Device): string | undefined {
+function thresholdReached(connection: Connection, { backing, io: { waiting } }: Device): string | undefined {
   const { io, options } = connection;
   const { congestionFill, congestionExtents } = options;
   const fill = io.sentWrites.unconfirmedSectors + (isQueueFull(connection) ? connection.resyncInFlight : 0);
   if (congestionFill > 0 && fill >= congestionFill)
     return `Congestion-fill threshold reached (${fill} >= ${congestionFill})`;
+  // The writer is held back before it could reach the threshold.
+  if (congestionFill > 0 && waiting.length > 0 && connection.link.exceedsShare)
+    return "Congestion: the send queue has used up its share of the host's memory";
   const extents = backing?.activityLog.referenced ?? 0;
   if (extents < congestionExtents || io.sentWrites.length === 0) return undefined;
   return `Congestion-extents threshold reached (${extents} >= ${congestionExtents})`;

@@ -32,6 +32,7 @@ import { handleServedReadError, type ReadErrorOutcome } from './read-errors';
 import { type DeviceChange } from '../../model/state-change';
 import { isTakenForUpToDate } from '../../facts/data-trust';
 import { UUID_FLAG } from '../../../wire/uuids110';
+import { releaseBuffer, takeBuffer } from '../writes/receive-buffers';
 
 /** `copy`, `target-copy` and `scrub`: P_COPY_REQUEST. */
 export type ReadPurpose = 'application' | 'copy' | 'target-copy' | 'scrub' | 'resync' | 'verify';
@@ -64,6 +65,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   private isAfterFlush = false;
   private readonly isForHole = this.sectors * 512 > LIMIT.MAX_BIO_SIZE;
   private data: Uint8Array = NO_DATA;
+  /** Bytes of `data` in the memory share of the connection. */
+  private counted = 0;
   backing: BackingDevice | undefined;
   private readonly life = this.peerDevice.connection.io.life;
   /** The verify that ran when the request came: a scrub requests digests too, and those must not count for a later verify. */
@@ -148,6 +151,8 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     backing.hold();
     if (this.isForHole) return this.lookForHole(backing);
     this.data = pooledMemory(this.sectors * 512);
+    this.counted = this.data.length;
+    takeBuffer(connection, this.counted, 'read');
     device.io.countRead(this.sectors);
     backing.readData(this.sector, this.data, this, ['verify', 'scrub'].includes(this.block.purpose));
   }
@@ -190,7 +195,12 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   release(): void {
     const { device } = this.peerDevice;
     device.io.intervals.remove(this);
+    this.uncount();
     wakeConflicts(device);
+  }
+  private uncount(): void {
+    if (this.counted > 0) releaseBuffer(this.peerDevice.connection, this.counted, 'read');
+    this.counted = 0;
   }
   /** The target has the data: nothing needs the memory any more. */
   acknowledged(): void {
@@ -253,6 +263,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const fields = fieldsOf(this.peerDevice, this.block);
     giveBack(this.data);
     this.data = NO_DATA;
+    this.uncount();
     if (capabilities.hasBlockIds)
       link.sendData({ type: 'P_RS_DEALLOCATED_ID', ...fields, sequence: holeBehind });
     else link.sendData({ type: 'P_RS_DEALLOCATED', ...fields });

@@ -47,7 +47,7 @@ export function tick(run: TargetRun): void {
   if (run.samples.advance(now, backing.bitmap.count(bitmapSlot) - run.failed))
     device.resource.host.notices.peerDeviceChanged(peerDevice);
   checkSource(run);
-  const budget = isThrottled(run, backing) ? 0 : sectorBudget(run, now);
+  const budget = isThrottled(run, backing) ? 0 : Math.min(sectorBudget(run, now), run.memory.sectorsOfRoom);
   const before = run.inFlight;
   if (budget > 0 && connection.link.queuedDataBytes < connection.options.maxBuffers * 2048)
     requestBlocks(run, backing, budget);

@@ -22,6 +22,7 @@ import { wakeConflicts } from '../conflicts';
 import { handleReadError } from '../reads/read-errors';
 import { VerifyBlock, verifyRequestsOf } from './verify-requests';
 import { BLOCK_SECTORS, isPiece, type VerifyResult, VerifyTally } from './verify-tally';
+import { MemoryShare } from '../../memory-budget';
 
 /** 64 KiB: larger pieces are read in a separate thread, which takes longer, and they hold up writes. */
 const PIECE_SECTORS = 128;
@@ -52,6 +53,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   private window = 0;
   /** Blocks of pieces, to be asked for one by one. */
   private readonly closer: SectorRange[] = [];
+  private readonly memory = new MemoryShare(this.peerDevice.resource.host.memory);
   private timer: TimerHandle | undefined;
   private ended = false;
 
@@ -93,7 +95,10 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.lastTick = now;
     this.tellProgress();
     const least = leastRequest(settings);
-    const wanted = decision.request || (inFlight * 2 <= least ? least : 0);
+    const wanted = Math.min(
+      decision.request || (inFlight * 2 <= least ? least : 0),
+      this.memory.sectorsOfRoom,
+    );
     if (wanted > 0) this.paceEnd = now + paceOf(settings, wanted);
     const most = takesPieces(this.peerDevice) ? PIECE_SECTORS : BLOCK_SECTORS;
     for (let budget = wanted; budget > 0;) {
@@ -125,6 +130,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
     this.requests.add(block);
     device.io.intervals.insert(block);
     this.inFlight += block.sectors;
+    this.memory.add(block.sectors * 512);
     peerDevice.io.countPending(1);
     const common = fieldsOf(peerDevice, withSyncId(peerDevice, block));
     const { nodeId, dagtag } = noteVerifyDependency(peerDevice, block);
@@ -140,6 +146,7 @@ export class VerifySource extends VerifyTally implements TimerWaiter {
   private settle(block: VerifyBlock): void {
     const { peerDevice } = this;
     this.inFlight -= block.sectors;
+    this.memory.add(-block.sectors * 512);
     this.arrived += block.sectors;
     peerDevice.io.countPending(-1);
     peerDevice.device.io.intervals.remove(block);

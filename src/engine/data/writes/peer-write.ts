@@ -105,7 +105,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     const { io } = this.peerDevice.connection;
     if (io.unacked.first() === this) io.bitsSetUpTo = 0;
     io.beginDiskIo();
-    takeBuffer(this.peerDevice.connection, this.data.length);
+    takeBuffer(this.peerDevice.connection, this.data.length, 'write');
     this.peerDevice.io.countUnacked(1);
     this.peerDevice.device.io.intervals.insert(this);
     // A detach waits until this write is done, whatever the write itself waits for.
@@ -177,7 +177,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     const { peerDevice, sector, sectors } = this;
     const { connection, device } = peerDevice;
     this.stage = stage;
-    releaseBuffer(connection, this.data.length);
+    releaseBuffer(connection, this.data.length, 'write');
     if (this.retained === undefined) giveBack(this.data);
     else this.retained.release();
     this.retained = undefined;

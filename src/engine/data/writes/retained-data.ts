@@ -19,7 +19,7 @@ import { noteUsed } from '../../uuid/unused-uuids';
 import { isWithheld } from './confirm-uuid';
 import { noteCachedWrite, noteDroppedWrite } from './own-cache';
 
-/** Bytes that a resource retains. Further writes complete only when they are durable. */
+/** Bytes that a resource retains, if its share of the memory allows. Further writes complete only when they are durable. */
 const MOST_RETAINED = 32 << 20;
 
 export const isOnOurDisk = ({ localOk, device }: WriteRequest): boolean =>
@@ -35,8 +35,10 @@ export function mayNotBeRetained(request: WriteRequest): boolean {
   return isTooMuch(request) || hasPrimaryPeer(device.resource);
 }
 
-const isTooMuch = ({ data, device }: WriteRequest): boolean =>
-  device.resource.io.retainedBytes + data.length > MOST_RETAINED;
+function isTooMuch({ data, device }: WriteRequest): boolean {
+  const { held, most } = device.resource.io.retained;
+  return held + data.length > Math.min(MOST_RETAINED, most);
+}
 
 /** The write is about to complete, and the application may then reuse its buffer. */
 export function retainData(request: WriteRequest): void {
@@ -51,7 +53,7 @@ export function retainData(request: WriteRequest): void {
   if (!io.isResending && (isNeedless || isOnOurDisk(request))) return dropOldest(device, io.retained.length);
   request.keeps = true;
   request.copyData();
-  device.resource.io.retainedBytes += request.data.length;
+  device.resource.io.retained.add(request.data.length);
   io.retained.push(request);
   if (io.toResend > 0) io.toResend++;
 }
@@ -60,7 +62,7 @@ function dropOldest({ io, resource }: Device, count: number): void {
   if (count === 0) return;
   for (const request of io.retained.splice(0, count)) {
     request.keeps = false;
-    resource.io.retainedBytes -= request.data.length;
+    resource.io.retained.add(-request.data.length);
     // The buffer of a resent write is not pooled: the network may still be reading it.
     if (request.repeats) continue;
     giveBack(request.data);
