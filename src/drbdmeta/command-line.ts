@@ -26,6 +26,9 @@ export interface Options {
   bitmapBlockSize?: { readonly text: string; readonly value: bigint };
   effectiveSize?: bigint;
   diskfulPeers?: number;
+  /** Masks of what convert-dump keeps. */
+  peers?: number;
+  bitmapSlots?: number;
   outputFormat?: OutputFormat;
   initialCurrentUuid?: string;
   consistent: boolean;
@@ -94,6 +97,8 @@ const RULES: ReadonlyMap<string, OptionRule> = new Map([
   ['peers-outdated', flag((o) => (o.peersOutdated = true))],
   ['rotate-uuids', flag((o) => (o.rotateUuids = true))],
   ['var-lib-drbd', valued((o, text) => (o.varLibDrbd = text))],
+  ['peers', valued((o, text) => (o.peers = parseNodeList(text)))],
+  ['bitmap-slots', valued((o, text) => (o.bitmapSlots = parseNodeList(text)))],
   ['json', flag((o) => (o.json = true))],
 ]);
 /** Long names. */

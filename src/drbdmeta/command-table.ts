@@ -18,6 +18,7 @@ const modifying = { ...plain, modifies: true } as const;
 const identifiers = (): typeof import('./generation-identifiers') => require('./generation-identifiers');
 const flags = (): typeof import('./state-commands') => require('./state-commands');
 const superblock = (): typeof import('./dump-superblock') => require('./dump-superblock');
+const convert = (): typeof import('./convert-dump') => require('./convert-dump');
 const restore = (): typeof import('./restore-md') => require('./restore-md');
 
 export const COMMANDS: ReadonlyMap<string, CommandRule> = new Map<string, CommandRule>([
@@ -29,6 +30,7 @@ export const COMMANDS: ReadonlyMap<string, CommandRule> = new Map<string, Comman
   ['hexdump-superblock', { ...plain, run: (tool) => superblock().hexdumpSuperblock(tool) }],
   ['restore-md', { ...modifying, maxArguments: 1, run: (tool) => restore().restoreMd(tool) }],
   ['verify-dump', { ...plain, maxArguments: 1, run: (tool) => restore().verifyDump(tool) }],
+  ['convert-dump', { ...plain, maxArguments: 1, run: (tool) => convert().convertDump(tool) }],
   ['apply-al', { ...modifying, run: (tool) => lazyApplyAl().applyAl(tool) }],
   ['wipe-md', { ...modifying, run: (tool) => flags().wipeMd(tool) }],
   ['outdate', { ...modifying, run: (tool) => flags().outdate(tool) }],

@@ -11,6 +11,7 @@ import { dumpBitmaps } from './dump-bitmaps';
 import { noMetaDataText } from './dump-superblock';
 import { closeMetaData, openMetaData, type MetaData } from './open-meta-data';
 import { type Tool } from './tool';
+import { decodeKernelFeatures } from '../metadata/kernel-features';
 
 export async function dumpMd(tool: Tool): Promise<number> {
   const md = openMetaData(tool);
@@ -65,7 +66,7 @@ async function dumpText(tool: Tool, md: MetaData, writer: DumpWriter, unclean: b
   };
   writer.text(commentHeader(tool));
   writer.text(dumpPreamble(tool.format, record, place, unclean));
-  writer.text(dumpBody(tool.format, record));
+  writer.text(dumpBody(tool.format, { ...record, ...(tool.format === 'v09' && decodeKernelFeatures(md.raw)) }));
   if (tool.format === 'v06') return;
   const bytes = bitmapBytes(record.effectiveSize, record.bmBytesPerBit, record.bmMaxPeers);
   writer.text(`# bm-bytes ${bytes};\n`);
@@ -90,7 +91,7 @@ function relocatedText(tool: Tool, md: MetaData): string {
   ].join('\n');
 }
 
-function commentHeader(tool: Tool): string {
+export function commentHeader(tool: Tool): string {
   const { hostname }: typeof import('node:os') = require('node:os');
   const now = new Date();
   const words = [tool.io.programName, ...tool.reordered].join(' ');

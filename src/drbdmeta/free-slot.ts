@@ -4,6 +4,7 @@ import { bitmapBytes, type Layout } from '../metadata/layout';
 import { type MetaRecord } from '../metadata/meta-record';
 import { alignedBuffer } from './aligned-buffer';
 import { type MetaDevice } from './meta-device';
+import { BOOKMARK } from '../metadata/kernel-features';
 
 interface Opened {
   readonly device: MetaDevice;
@@ -11,18 +12,17 @@ interface Opened {
   readonly record: MetaRecord;
 }
 
-/** Where DRBD 9.3.5 has the bookmark of its changed block tracking in the superblock: its start, and its last field, a bitmap slot. */
-const BOOKMARK = { start: 1392, slot: 1428 };
-
 const hasNoPeer = ({ peers }: MetaRecord, slot: number): boolean =>
   peers.every((one) => one.bitmapIndex !== slot);
 
 /** Our superblocks have no such bookmark. Its slot would then look unused, with only the changes since the last backup. */
 export function freeTrackingSlot(md: Opened, superblock: Uint8Array): void {
-  const view = viewOf(superblock);
-  const slot = view.getUint32(BOOKMARK.slot);
-  const isTracking = superblock.subarray(BOOKMARK.start, BOOKMARK.slot).some((byte) => byte !== 0);
-  if (isTracking && slot < md.record.bmMaxPeers && hasNoPeer(md.record, slot)) freeSlot(md, slot);
+  const { id, bitmapIndex } = BOOKMARK;
+  if (superblock.subarray(id.offset, bitmapIndex.offset).some((byte) => byte !== 0))
+    freeSlotOfBookmark(md, viewOf(superblock).getInt32(bitmapIndex.offset));
+}
+export function freeSlotOfBookmark(md: Opened, slot: number): void {
+  if (slot >= 0 && slot < md.record.bmMaxPeers && hasNoPeer(md.record, slot)) freeSlot(md, slot);
 }
 
 /** The slot gets the bits of another unused one, or all bits. None is cleared, since it is in use until the superblock is written. */

@@ -26,6 +26,7 @@ import {
   type MetaData,
 } from './open-meta-data';
 import { confirm, refuse, type Tool } from './tool';
+import { freeSlotOfBookmark } from './free-slot';
 
 const READ_PIECE = 1 << 20;
 
@@ -110,7 +111,7 @@ function restore(tool: Tool, md: MetaData, pull: () => string | undefined): numb
 }
 
 /** Turns a syntax error into the exit status. */
-function parse(pull: () => string | undefined, receiver: Parameters<typeof parseDump>[1]): void {
+export function parse(pull: () => string | undefined, receiver: Parameters<typeof parseDump>[1]): void {
   try {
     parseDump(pull, receiver);
   } catch (error) {
@@ -126,7 +127,7 @@ function checkVersion(tool: Tool, name: string): Format {
 }
 
 /** A number of slots that no superblock can have; the parser would wait for their bitmaps for ever. */
-function checkMaxPeers(record: MetaRecord): void {
+export function checkMaxPeers(record: MetaRecord): void {
   if (record.bmMaxPeers < 1) refuse(10, `max-peers ${record.bmMaxPeers} not in allowed range 1 .. 31.\n`);
 }
 
@@ -140,7 +141,7 @@ function applyStripes(tool: Tool, record: MetaRecord): void {
   record.alStripeSize4k = size;
 }
 
-function checkGeometry(record: MetaRecord): void {
+export function checkGeometry(record: MetaRecord): void {
   if (!isLegalBytesPerBit(record.bmBytesPerBit))
     refuse(10, 'Invalid value for bm-byte-per-bit: value must be a power-of-two in [4k .. 1M]\n');
   const blocks = record.alStripes * record.alStripeSize4k;
@@ -193,6 +194,11 @@ function write(tool: Tool, md: MetaData, collector: BitmapCollector | undefined)
     writer.end();
     device.flush();
   }
+  if (record.bookmark !== undefined) {
+    freeSlotOfBookmark(md, record.bookmark.bitmapIndex);
+    device.flush();
+    tool.io.stderr('The bookmark of cbt-start is not restored: the next backup has to be a full one.\n');
+  }
   // A dump has no activity log. If it was taken before apply-al, the log on the disk is the only one, and stays.
   if (!hasCounters(tool.format) && (record.flags & DeviceFlag.AL_CLEAN) !== 0)
     device.write('md_initialize_common:AL', initializedActivityLog(record), layout.alByte);
@@ -210,7 +216,7 @@ interface Source {
 }
 
 /** The file argument, or standard input; JSON dumps are turned into text on the way. */
-function openSource(tool: Tool): Source {
+export function openSource(tool: Tool): Source {
   const [name] = tool.args;
   const source = name === undefined ? textSource(tool.io.stdin?.() ?? '') : fileSource(name);
   const pull = jsonDumpAsText(withoutMark(source.pull), (message) => refuse(10, message));

@@ -213,6 +213,10 @@ function checkOptions(tool: Tool, rule: CommandRule): void {
     options.diskfulPeers === undefined || creating,
     'The -D|--diskful-peers option is only allowed with create-md',
   );
+  only(
+    (options.peers ?? options.bitmapSlots) === undefined || command === 'convert-dump',
+    'The --peers and --bitmap-slots options are only allowed with convert-dump',
+  );
   for (const name of uuidOptions(options)) {
     only(creating, `The --${name} option is only allowed with create-md`);
     only(format === 'v09', `--${name} is not supported with '${format}'`);
@@ -238,7 +242,7 @@ function checkBitmapBlockSize(tool: Tool): void {
   const { options, command, format } = tool;
   const size = options.bitmapBlockSize;
   if (size === undefined) return;
-  only(command === 'create-md', 'The --bitmap-block-size option is only allowed with create-md');
+  only(command === 'create-md' || command === 'convert-dump', 'The --bitmap-block-size option is only allowed with create-md and convert-dump');
   only(format === 'v09', `bitmap-block-size not supported with '${format}'`);
   only(
     size.value === 0n || (size.value < 2n ** 32n && isLegalBytesPerBit(Number(size.value))),

@@ -16,6 +16,7 @@ COMMANDS:
   hexdump-superblock 
   restore-md file
   verify-dump file
+  convert-dump file [--peers {val}] [--bitmap-slots {val}] [--bitmap-block-size {val}]
   apply-al 
   wipe-md 
   outdate 

@@ -94,28 +94,28 @@ function realPath(name: string): string | undefined {
   }
 }
 
+/** An escaped character, a bracket expression, or any one character. */
+const PATTERN_PART = /\\.|\[[!^]?(?:\]|(?![\]]))(?:\[:\w+:\]|\\.|[^\]\\])*\]|./gs;
+const literal = (char: string): string => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`;
+
+/**
+ * Node's matcher says which bytes a bracket expression stands for. It does not get the whole pattern: it would take braces and
+ * parentheses for wildcards, and loading it would slow down every command with the usual `*.res`.
+ */
+function bracketPattern(bracket: string): string {
+  const all = Array.from({ length: 255 }, (_, index) => String.fromCharCode(index + 1));
+  const plain = bracket.replace(/\\(.)/gs, '$1');
+  const matching = all.filter((char) => path.posix.matchesGlob(`x${char}`, `x${plain}`));
+  return `[${matching.map(literal).join('')}]`;
+}
+function partPattern(part: string): string {
+  if (part === '*' || part === '?') return part === '*' ? '.*' : '.';
+  return part.length > 1 && part.startsWith('[') ? bracketPattern(part) : literal(part.slice(-1));
+}
+
 /** One component of a glob(3) pattern as a regular expression; a leading dot must be written. */
 function componentPattern(component: string): RegExp {
-  let source = '';
-  for (let at = 0; at < component.length; at++) {
-    const char = component[at] ?? '';
-    if (char === '*') source += '.*';
-    else if (char === '?') source += '.';
-    else if (char === '\\' && at + 1 < component.length) source += `\\${component[++at] ?? ''}`;
-    else if (char === '[') {
-      const end = component.indexOf(']', at + (/^\[!?\]/.test(component.slice(at)) ? 3 : 1));
-      if (end < 0) {
-        source += '\\[';
-        continue;
-      }
-      const body = component
-        .slice(at + 1, end)
-        .replace(/^!/, '^')
-        .replace(/[\\\]]/g, '\\$&');
-      source += `[${body}]`;
-      at = end;
-    } else source += char.replace(/[^A-Za-z0-9]/, '\\$&');
-  }
+  const source = component.replace(PATTERN_PART, partPattern);
   return new RegExp(`^${component.startsWith('.') ? '' : '(?!\\.)'}${source}$`, 's');
 }
 

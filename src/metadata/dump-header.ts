@@ -10,6 +10,8 @@ const PEER_FLAG_NAMES: ReadonlyMap<number, string> = new Map([
   [2, 'fencing'],
   [3, 'full-sync'],
   [4, 'seen'],
+  [5, 'divergence'],
+  [6, 'authoritative'],
   [16, 'exists'],
 ]);
 
@@ -98,10 +100,25 @@ function uuids09(record: Readonly<MetaRecord>): string {
         .map((uuid) => `${hex64(uuid)};`)
         .join(' ')}\n`,
   );
+  // Left out where it is 0, so that releases before drbd-utils 9.35 can restore the dumps of udrbd's disks.
+  const features = record.features ? `features ${hex64(record.features)};\n` : '';
   return (
     `node-id ${record.nodeId};\ncurrent-uuid ${hex64(record.currentUuid)};\nflags ${hex32(record.flags)};\n` +
-    `members ${hex64(record.members)};\n${peers.join('')}history-uuids {\n${history.join('')}}\n`
+    `members ${hex64(record.members)};\n${features}${peers.join('')}history-uuids {\n${history.join('')}}\n${bookmarkText(record)}`
   );
+}
+
+function bookmarkText({ bookmark }: Readonly<MetaRecord>): string {
+  if (bookmark === undefined) return '';
+  const lines = [
+    `id ${hex64(bookmark.id)}`,
+    `bitmap-uuid ${hex64(bookmark.bitmapUuid)}`,
+    `bitmap-dagtag ${hex64(bookmark.bitmapDagtag)}`,
+    `since ${BigInt.asIntN(64, bookmark.since)}`,
+    `flags ${hex32(bookmark.flags)}`,
+    `bitmap-index ${bookmark.bitmapIndex}`,
+  ];
+  return `cbt-bookmark {\n${lines.map((line) => `    ${line};\n`).join('')}}\n`;
 }
 
 function geometry(record: Readonly<MetaRecord>): string {

@@ -144,15 +144,37 @@ class DumpParser {
     record.currentUuid = this.u64();
     this.keyword('flags');
     record.flags = this.u32();
-    const token = this.next();
-    if (token.kind === 'keyword' && token.text === 'members') record.members = this.u64();
-    else this.pending = token;
+    if (this.takes('members')) record.members = this.u64();
+    if (this.takes('features')) record.features = this.u64();
     const seen = new Set<number>();
     for (let i = 0; i < NODE_SLOTS; i++) this.peer(record, seen);
     this.keyword('history-uuids');
     this.punctuation('{');
     record.historyUuids = record.historyUuids.map(() => this.u64());
     this.punctuation('}');
+    if (this.takes('cbt-bookmark')) this.bookmark(record);
+  }
+
+  private bookmark(record: MetaRecord): void {
+    this.punctuation('{');
+    const [id = 0n, bitmapUuid = 0n, bitmapDagtag = 0n] = ['id', 'bitmap-uuid', 'bitmap-dagtag'].map((name) => {
+      this.keyword(name);
+      return this.u64();
+    });
+    const since = this.numberAfter('since');
+    this.keyword('flags');
+    const flags = this.u32();
+    const bitmapIndex = toInt32(this.numberAfter('bitmap-index'));
+    this.punctuation('}');
+    record.bookmark = { id, bitmapUuid, bitmapDagtag, since, flags, bitmapIndex };
+  }
+
+  /** A keyword that older dumps lack. */
+  private takes(name: string): boolean {
+    const token = this.next();
+    const isThere = token.kind === 'keyword' && token.text === name;
+    if (!isThere) this.pending = token;
+    return isThere;
   }
 
   private peer(record: MetaRecord, seen: Set<number>): void {

@@ -24,7 +24,7 @@ export function convertRecord(record: Readonly<MetaRecord>, from: Format, to: Fo
   while (at < target) current = at++ === 0 ? from07to08(current) : from08to09(current);
   while (at > target) {
     if (at === 1) remarks.push('Conversion v08 -> v07 is BROKEN!\nBe prepared to manually intervene!\n');
-    current = at-- === 2 ? from09to08(current) : from08to07(current);
+    current = at-- === 2 ? withOnlyPeer(current, onlyPeerOf(current)) : from08to07(current);
   }
   return { record: { ...current, magic: magicOf(to) }, remarks };
 }
@@ -70,12 +70,14 @@ function from08to09(record: MetaRecord): MetaRecord {
 }
 
 /** The entry that becomes the peer of v08: the one with a bitmap, or else the first that is not the node's own. */
-export function onlyPeerOf({ peers, nodeId }: Readonly<MetaRecord>): PeerSlot09 {
-  return peers.find(({ bitmapIndex }) => bitmapIndex >= 0) ?? (peers[nodeId === 0 ? 1 : 0] as PeerSlot09);
+export function onlyPeerOf(record: Readonly<MetaRecord>): PeerSlot09 {
+  return record.peers.find(({ bitmapIndex }) => bitmapIndex >= 0) ?? firstOther(record);
 }
+const firstOther = ({ peers, nodeId }: Readonly<MetaRecord>): PeerSlot09 => peers[nodeId === 0 ? 1 : 0] as PeerSlot09;
 
-function from09to08(record: MetaRecord): MetaRecord {
-  const peer = onlyPeerOf(record);
+/** From v09 to v08. Without `chosen`, the peer is the first entry that is not the node's own. */
+export function withOnlyPeer(record: MetaRecord, chosen: PeerSlot09 | undefined): MetaRecord {
+  const peer = chosen ?? firstOther(record);
   let flags = record.flags;
   if (peer.flags & PeerFlag.CONNECTED) flags |= DeviceFlag.CONNECTED_IND;
   if (peer.flags & PeerFlag.OUTDATED) flags |= DeviceFlag.PEER_OUT_DATED;

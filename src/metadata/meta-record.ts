@@ -20,10 +20,11 @@ import {
   MAX_PEERS,
   SUPERBLOCK_BYTES,
 } from './superblock-flags';
+import { type KernelFeatures } from './kernel-features';
 
 export type Format = 'v06' | 'v07' | 'v08' | 'v09';
 
-export interface MetaRecord extends Superblock09 {
+export interface MetaRecord extends Superblock09, KernelFeatures {
   /** v06, v07: Flags, HumanCnt, TimeoutCnt, ConnectedCnt, ArbitraryCnt */
   counters: number[];
   /** The stored size before it was limited to what can be used; exact where effectiveSize is not. */

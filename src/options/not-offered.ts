@@ -4,7 +4,6 @@ const NO_TRACKING = "udrbd tracks changed blocks only for its own backups: see '
 /** A command, or a command with an option, and what to do instead. */
 const NOT_OFFERED: readonly (readonly [words: string, advice: string])[] = [
   ...['flush', 'start', 'stop', 'status', 'dump'].map((verb) => [`cbt-${verb}`, NO_TRACKING] as const),
-  ['convert-dump', 'Restore the dump in its own format, and convert the meta-data with create-md.'],
   [
     'attach --discard-my-data',
     "Attach while disconnected, then run 'connect --discard-my-data' as a Secondary.",

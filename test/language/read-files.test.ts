@@ -27,6 +27,20 @@ describe('files as the configuration language sees them', () => {
     expect(machineFiles.glob(`${directory}/d/b*`, '/')).toEqual([`${directory}/d/b.res`]);
   });
 
+  test.each([
+    ['d/[[:lower:]].res', ['d/a.res', 'd/b.res']],
+    ['d/a?[[:digit:]]].txt', ['d/a[1].txt']],
+    ['d/[![:alpha:]]*.lnk', []],
+    ['d/[^a].res', ['d/b.res']],
+    ['d/[]a].res', ['d/a.res']],
+    ['d/[b-a].res', []],
+    ['d/a[*', ['d/a[1].txt']],
+    ['d/{a,b}*', []],
+    ['d/\\a.re?', ['d/a.res']],
+  ])('%s matches as in glob(3)', (pattern, names) => {
+    expect(machineFiles.glob(pattern, directory)).toEqual(names);
+  });
+
   test('names are bytes', () => {
     const [, , umlaut = ''] = machineFiles.glob(`${directory}/d/*.res`, '/');
     expect(machineFiles.read(umlaut)).toEqual({

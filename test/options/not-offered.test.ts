@@ -25,7 +25,6 @@ test.each([
   ['drbdsetup cbt-stop 0', 'cbt-stop', 20],
   ['drbdsetup attach 0 disk disk internal --discard-my-data=yes', 'attach --discard-my-data', 20],
   ['drbdmeta - v09 disk internal cbt-dump --mode=zero', 'cbt-dump', 20],
-  ['drbdmeta - v09 disk internal convert-dump', 'convert-dump', 20],
 ])('%s is refused by name', async (line, name, exit) => {
   const stderr = expect.stringContaining(`'${name}' of drbd-utils 9.36 is not supported. `);
   expect(await run(line)).toMatchObject({ exit, stderr });

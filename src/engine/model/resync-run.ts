@@ -6,7 +6,6 @@ import { type Interval, IntervalKind } from './interval-set';
 import { type PeerDevice } from './objects';
 import { emptyPlan, LinkWindow, type RatePlan, type RateSettings } from './rate-controller';
 import { addRange, type SectorRange } from '../sector-range';
-import { addRange, type SectorRange } from './sector-range';
 import { MemoryShare } from '../memory-budget';
 
 const MOST_DATA_SECTORS = 2048;
