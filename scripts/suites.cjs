@@ -74,6 +74,7 @@ const LONG_FILES = [
   'test/e2e/why.test.ts',
   'test/e2e/full-run-directory.test.ts',
   'test/engine/hosts/extreme-requests.test.ts',
+  'test/engine/hosts/memory-budget.test.ts',
   'test/engine/hosts/damaged-disk.test.ts',
   'test/engine/hosts/one-sided-replay.test.ts',
   'test/engine/hosts/online-grow.test.ts',

@@ -35,7 +35,8 @@ export function convertDump(tool: Tool): number {
     parse(source.pull, {
       version: (name) => (from = sourceFormat(tool, name)),
       start: ({ bmMaxPeers }) => {
-        if (bmMaxPeers < 1 || bmMaxPeers > MAX_PEERS) refuse(10, `max-peers ${bmMaxPeers} not in allowed range 1 .. 31.\n`);
+        if (bmMaxPeers < 1 || bmMaxPeers > MAX_PEERS)
+          refuse(10, `max-peers ${bmMaxPeers} not in allowed range 1 .. 31.\n`);
       },
       header: (record) => void (conversion = begin(tool, from, record)),
       run: (slot, count, high, low) => {
@@ -57,25 +58,40 @@ export function convertDump(tool: Tool): number {
 function sourceFormat({ format, options }: Tool, name: string): Format {
   if (name === 'v09' && format === 'v08') return name;
   if (name !== format || format === 'v06')
-    refuse(10, `A '${name}' dump cannot be converted to '${format}'. A dump keeps its format, or goes from 'v09' to 'v08'.\n`);
+    refuse(
+      10,
+      `A '${name}' dump cannot be converted to '${format}'. A dump keeps its format, or goes from 'v09' to 'v08'.\n`,
+    );
   if (options.peers || options.bitmapSlots)
-    refuse(10, "--peers and --bitmap-slots only apply from 'v09' to 'v08': otherwise all bitmap slots are kept.\n");
+    refuse(
+      10,
+      "--peers and --bitmap-slots only apply from 'v09' to 'v08': otherwise all bitmap slots are kept.\n",
+    );
   return format;
 }
 
-const ownerOf = ({ peers }: MetaRecord, slot: number): number => peers.findIndex(({ bitmapIndex }) => bitmapIndex === slot);
+const ownerOf = ({ peers }: MetaRecord, slot: number): number =>
+  peers.findIndex(({ bitmapIndex }) => bitmapIndex === slot);
 function slotText(record: MetaRecord, slot: number): string {
   const owner = ownerOf(record, slot);
-  return owner < 0 ? `bitmap slot ${slot}, which no peer owns` : `bitmap slot ${slot} of peer node id ${owner}`;
+  return owner < 0
+    ? `bitmap slot ${slot}, which no peer owns`
+    : `bitmap slot ${slot} of peer node id ${owner}`;
 }
 
 function begin(tool: Tool, from: Format, source: MetaRecord): Conversion {
   checkGeometry(source);
   for (const [node, { bitmapIndex }] of source.peers.entries())
     if (bitmapIndex >= source.bmMaxPeers)
-      refuse(10, `peer node id ${node} owns bitmap slot ${bitmapIndex}, but this dump has ${source.bmMaxPeers}\n`);
+      refuse(
+        10,
+        `peer node id ${node} owns bitmap slot ${bitmapIndex}, but this dump has ${source.bmMaxPeers}\n`,
+      );
   let slots = [...Array(source.bmMaxPeers).keys()];
-  let record = { ...source, bmBytesPerBit: Number(tool.options.bitmapBlockSize?.value ?? 0) || source.bmBytesPerBit };
+  let record = {
+    ...source,
+    bmBytesPerBit: Number(tool.options.bitmapBlockSize?.value ?? 0) || source.bmBytesPerBit,
+  };
   if (from !== tool.format) {
     slots = slotsForV08(tool, source);
     const [slot] = slots;
@@ -85,7 +101,11 @@ function begin(tool: Tool, from: Format, source: MetaRecord): Conversion {
   }
   const { effectiveSize, bmBytesPerBit, bmMaxPeers } = record;
   const bytes = bitmapBytes(effectiveSize, bmBytesPerBit, bmMaxPeers);
-  if (bytes > MOST_BYTES) refuse(20, `The converted bitmaps would take ${bytes} bytes of memory, and at most 4 GiB are possible.\n`);
+  if (bytes > MOST_BYTES)
+    refuse(
+      20,
+      `The converted bitmaps would take ${bytes} bytes of memory, and at most 4 GiB are possible.\n`,
+    );
   const scaled = (target: number): ScaledSlot =>
     new ScaledSlot(
       new Uint32Array(wordsOfSlot(bytes, target, bmMaxPeers)),
@@ -93,7 +113,12 @@ function begin(tool: Tool, from: Format, source: MetaRecord): Conversion {
       bitmapBits(effectiveSize, bmBytesPerBit),
       source.bmBytesPerBit / bmBytesPerBit,
     );
-  return { source, record, kept: new Map(slots.map((slot, target) => [slot, scaled(target)])), lost: new Set() };
+  return {
+    source,
+    record,
+    kept: new Map(slots.map((slot, target) => [slot, scaled(target)])),
+    lost: new Set(),
+  };
 }
 
 const bitsOf = (mask = 0): number[] => [...Array(32).keys()].filter((bit) => (mask >>> bit) & 1);
@@ -101,29 +126,43 @@ const bitsOf = (mask = 0): number[] => [...Array(32).keys()].filter((bit) => (ma
 /** One slot at most: the one that is named, or else the only one that a peer owns. */
 function slotsForV08({ options }: Tool, { peers, bmMaxPeers }: MetaRecord): number[] {
   const named = bitsOf(options.bitmapSlots);
-  if (named.some((slot) => slot >= bmMaxPeers)) refuse(10, `--bitmap-slots: this dump has the slots 0 to ${bmMaxPeers - 1}\n`);
+  if (named.some((slot) => slot >= bmMaxPeers))
+    refuse(10, `--bitmap-slots: this dump has the slots 0 to ${bmMaxPeers - 1}\n`);
   for (const node of bitsOf(options.peers)) {
     const slot = peers[node]?.bitmapIndex ?? -1;
     named.push(slot >= 0 ? slot : refuse(10, `--peers: peer node id ${node} has no bitmap slot\n`));
   }
-  const slots = named.length > 0 ? named : peers.map(({ bitmapIndex }) => bitmapIndex).filter((slot) => slot >= 0);
+  const slots =
+    named.length > 0 ? named : peers.map(({ bitmapIndex }) => bitmapIndex).filter((slot) => slot >= 0);
   if (slots.length <= 1) return slots;
-  const owners = peers.flatMap(({ bitmapIndex }, node) => (bitmapIndex < 0 ? [] : `  peer node id ${node} owns bitmap slot ${bitmapIndex}\n`));
-  return refuse(10, `v08 has one bitmap slot. Choose one with --peers or --bitmap-slots:\n${owners.join('')}`);
+  const owners = peers.flatMap(({ bitmapIndex }, node) =>
+    bitmapIndex < 0 ? [] : `  peer node id ${node} owns bitmap slot ${bitmapIndex}\n`,
+  );
+  return refuse(
+    10,
+    `v08 has one bitmap slot. Choose one with --peers or --bitmap-slots:\n${owners.join('')}`,
+  );
 }
 
 function reportLostBits(tool: Tool, { source, kept, lost }: Conversion): void {
   for (const slot of lost) tool.io.stderr(`dropping the out-of-sync bits of ${slotText(source, slot)}\n`);
   if (lost.size > 0 && kept.size === 0)
-    refuse(10, 'No peer owns a bitmap slot, so all out-of-sync bits would be lost. Choose a slot with --bitmap-slots.\n');
+    refuse(
+      10,
+      'No peer owns a bitmap slot, so all out-of-sync bits would be lost. Choose a slot with --bitmap-slots.\n',
+    );
 }
 
 function print(tool: Tool, { record, kept }: Conversion): void {
   const { io, format } = tool;
   const { effectiveSize, bmBytesPerBit, bmMaxPeers } = record;
-  const writer = new DumpWriter(io.stdoutBytes ?? ((bytes) => io.stdout(Buffer.from(bytes).toString('latin1'))));
+  const writer = new DumpWriter(
+    io.stdoutBytes ?? ((bytes) => io.stdout(Buffer.from(bytes).toString('latin1'))),
+  );
   const bytes = bitmapBytes(effectiveSize, bmBytesPerBit, bmMaxPeers);
-  writer.text(`${commentHeader(tool)}version "${format}";\n\n${format === 'v09' ? `max-peers ${bmMaxPeers};\n\n` : ''}`);
+  writer.text(
+    `${commentHeader(tool)}version "${format}";\n\n${format === 'v09' ? `max-peers ${bmMaxPeers};\n\n` : ''}`,
+  );
   // A dump does not tell the number of extents.
   writer.text(`${dumpBody(format, record).replace(/^# al-extents .*\n/m, '')}# bm-bytes ${bytes};\n`);
   const slots = [...kept.values()];
@@ -133,7 +172,11 @@ function print(tool: Tool, { record, kept }: Conversion): void {
     writer.text(format === 'v09' ? `bitmap[${slot}] ` : 'bm ');
     const printer = new BitmapSlotPrinter(writer, total, bmMaxPeers, true);
     for (let at = 0; at < total; at += step)
-      printer.segment({ length: Math.min(step, total - at), words: slots[slot]?.words.subarray(at, at + step), value: 0 });
+      printer.segment({
+        length: Math.min(step, total - at),
+        words: slots[slot]?.words.subarray(at, at + step),
+        value: 0,
+      });
     printer.end();
     writer.text(`# bits-set${format === 'v09' ? `[${slot}]` : ''} ${printer.bitsSet};\n`);
   }

@@ -66,7 +66,9 @@ async function dumpText(tool: Tool, md: MetaData, writer: DumpWriter, unclean: b
   };
   writer.text(commentHeader(tool));
   writer.text(dumpPreamble(tool.format, record, place, unclean));
-  writer.text(dumpBody(tool.format, { ...record, ...(tool.format === 'v09' && decodeKernelFeatures(md.raw)) }));
+  writer.text(
+    dumpBody(tool.format, { ...record, ...(tool.format === 'v09' && decodeKernelFeatures(md.raw)) }),
+  );
   if (tool.format === 'v06') return;
   const bytes = bitmapBytes(record.effectiveSize, record.bmBytesPerBit, record.bmMaxPeers);
   writer.text(`# bm-bytes ${bytes};\n`);

@@ -242,7 +242,10 @@ function checkBitmapBlockSize(tool: Tool): void {
   const { options, command, format } = tool;
   const size = options.bitmapBlockSize;
   if (size === undefined) return;
-  only(command === 'create-md' || command === 'convert-dump', 'The --bitmap-block-size option is only allowed with create-md and convert-dump');
+  only(
+    command === 'create-md' || command === 'convert-dump',
+    'The --bitmap-block-size option is only allowed with create-md and convert-dump',
+  );
   only(format === 'v09', `bitmap-block-size not supported with '${format}'`);
   only(
     size.value === 0n || (size.value < 2n ** 32n && isLegalBytesPerBit(Number(size.value))),

@@ -157,10 +157,12 @@ class DumpParser {
 
   private bookmark(record: MetaRecord): void {
     this.punctuation('{');
-    const [id = 0n, bitmapUuid = 0n, bitmapDagtag = 0n] = ['id', 'bitmap-uuid', 'bitmap-dagtag'].map((name) => {
-      this.keyword(name);
-      return this.u64();
-    });
+    const [id = 0n, bitmapUuid = 0n, bitmapDagtag = 0n] = ['id', 'bitmap-uuid', 'bitmap-dagtag'].map(
+      (name) => {
+        this.keyword(name);
+        return this.u64();
+      },
+    );
     const since = this.numberAfter('since');
     this.keyword('flags');
     const flags = this.u32();

@@ -73,7 +73,8 @@ function from08to09(record: MetaRecord): MetaRecord {
 export function onlyPeerOf(record: Readonly<MetaRecord>): PeerSlot09 {
   return record.peers.find(({ bitmapIndex }) => bitmapIndex >= 0) ?? firstOther(record);
 }
-const firstOther = ({ peers, nodeId }: Readonly<MetaRecord>): PeerSlot09 => peers[nodeId === 0 ? 1 : 0] as PeerSlot09;
+const firstOther = ({ peers, nodeId }: Readonly<MetaRecord>): PeerSlot09 =>
+  peers[nodeId === 0 ? 1 : 0] as PeerSlot09;
 
 /** From v09 to v08. Without `chosen`, the peer is the first entry that is not the node's own. */
 export function withOnlyPeer(record: MetaRecord, chosen: PeerSlot09 | undefined): MetaRecord {

@@ -25,7 +25,7 @@ export class ScaledSlot {
   private set(sourceFrom: number, sourceEnd: number): void {
     if (sourceFrom === sourceEnd) return;
     const end = Math.min(Math.ceil(sourceEnd * this.scale), this.bits);
-    for (let bit = Math.floor(sourceFrom * this.scale); bit < end; ) {
+    for (let bit = Math.floor(sourceFrom * this.scale); bit < end;) {
       const [word, shift] = [Math.floor(bit / 32), bit % 32];
       const count = Math.min(32 - shift, end - bit);
       this.words[word] = (this.words[word] ?? 0) | ((-1 >>> (32 - count)) << shift);

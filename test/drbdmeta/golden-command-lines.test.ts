@@ -164,8 +164,14 @@ function expected(result: GoldenResult) {
   return {
     rc: result.rc,
     // The recordings are older than convert-dump.
-    stdout: normal(result.stdout).replace('  verify-dump file\n', '$&  convert-dump file [--peers {val}] [--bitmap-slots {val}] [--bitmap-block-size {val}]\n'),
-    stderr: result.stderr.replace('--bitmap-block-size option is only allowed with create-md', '$& and convert-dump'),
+    stdout: normal(result.stdout).replace(
+      '  verify-dump file\n',
+      '$&  convert-dump file [--peers {val}] [--bitmap-slots {val}] [--bitmap-block-size {val}]\n',
+    ),
+    stderr: result.stderr.replace(
+      '--bitmap-block-size option is only allowed with create-md',
+      '$& and convert-dump',
+    ),
     sha256: result.image_changed ? result.image_sha256 : 'unchanged',
     lkbd: result.lkbd ?? {},
   };

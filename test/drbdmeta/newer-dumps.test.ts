@@ -4,14 +4,17 @@ import { runHere, ScratchHost } from './scratch-host';
 
 const scratch = new ScratchHost();
 afterAll(() => scratch.remove());
-const run = (format: string, ...words: readonly string[]) => runHere(scratch, ['--force', '-', format, 'disk.img', 'internal', ...words]);
+const run = (format: string, ...words: readonly string[]) =>
+  runHere(scratch, ['--force', '-', format, 'disk.img', 'internal', ...words]);
 const withDump = (text: string, format: string, command: string, ...options: readonly string[]) => {
   fs.writeFileSync(scratch.file('dump.txt'), text);
   return run(format, command, 'dump.txt', ...options);
 };
 /** The values of a slot that are not zero, without their repeat counts. */
 const setIn = (text: string, name: string): string[] =>
-  (text.split(`\n${name} {`)[1]?.split('}')[0]?.match(/0x\w+/g) ?? []).filter((value) => BigInt(value) !== 0n);
+  (text.split(`\n${name} {`)[1]?.split('}')[0]?.match(/0x\w+/g) ?? []).filter(
+    (value) => BigInt(value) !== 0n,
+  );
 
 /** 1000 blocks. Peer 1 has slot 1, in which the blocks 0, 17 and 999 are out of sync. Slot 0 has block 2. */
 let dump = '';
@@ -22,7 +25,10 @@ beforeAll(async () => {
     .replace(/^members .*\n/m, '$&features 0x0000000000000007;\n')
     .replace(/(peer\[1\] {\s*bitmap-index) -1;\s*bitmap-uuid \w+/, '$1 1; bitmap-uuid 0x00000000000000AA')
     .replace(/la-size-sect \d+/, 'la-size-sect 8000')
-    .replace(/^bitmap\[0\][^]*/m, 'bitmap[0] { 0x0000000000000004; }\nbitmap[1] { 0x0000000000020001; 14 times 0x0000000000000000; 0x0000008000000000; }\n');
+    .replace(
+      /^bitmap\[0\][^]*/m,
+      'bitmap[0] { 0x0000000000000004; }\nbitmap[1] { 0x0000000000020001; 14 times 0x0000000000000000; 0x0000008000000000; }\n',
+    );
 });
 
 test('restore-md takes the features, and claims none of them on the disk', async () => {
@@ -36,7 +42,10 @@ test("a bookmark's slot is restored with all bits set, since a new peer would ta
   const id = '0x0000000000000001';
   const bookmark = `cbt-bookmark { id ${id}; bitmap-uuid ${id}; bitmap-dagtag ${id}; since 5; flags 0x00000001; bitmap-index 0; }`;
   const answer = await withDump(dump.replace('la-size-sect', `${bookmark}\n$&`), 'v09', 'restore-md');
-  expect(answer).toMatchObject({ status: 0, stderr: expect.stringContaining('bookmark of cbt-start is not restored') });
+  expect(answer).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('bookmark of cbt-start is not restored'),
+  });
   expect(setIn((await run('v09', 'dump-md')).stdout, 'bitmap[0]')).toEqual(['0xFFFFFFFFFFFFFFFF']);
 });
 
@@ -46,7 +55,9 @@ test("dump-md shows the kernel's features and bookmark", async () => {
   const superblock = image.subarray(-4096);
   [superblock[31], superblock[1399], superblock[1427]] = [7, 9, 1];
   fs.writeFileSync(scratch.file('disk.img'), image);
-  expect((await run('v09', 'dump-md')).stdout).toMatch(/^features 0x0+7;\n[^]*^cbt-bookmark {\n {4}id 0x0+9;/m);
+  expect((await run('v09', 'dump-md')).stdout).toMatch(
+    /^features 0x0+7;\n[^]*^cbt-bookmark {\n {4}id 0x0+9;/m,
+  );
 });
 
 test('convert-dump to larger blocks and back loses no bit, and sets none past the end', async () => {
@@ -68,5 +79,7 @@ test("convert-dump to v08 keeps the only peer's slot, and tells what it drops", 
 test('convert-dump to v08 asks which of two peers to keep', async () => {
   const two = dump.replace(/(peer\[2\] {\s*bitmap-index) -1/, '$1 0');
   expect(await withDump(two, 'v08', 'convert-dump')).toMatchObject({ status: 10, stdout: '' });
-  expect(setIn((await withDump(two, 'v08', 'convert-dump', '--peers=2')).stdout, 'bm')).toEqual(['0x0000000000000004']);
+  expect(setIn((await withDump(two, 'v08', 'convert-dump', '--peers=2')).stdout, 'bm')).toEqual([
+    '0x0000000000000004',
+  ]);
 });
