@@ -11,7 +11,11 @@ const may = {
   engine: ['wire', 'metadata', 'control/contract', 'options'],
   drbdsetup: ['control', 'options'],
   drbdmeta: ['metadata', 'control', 'options', 'system'],
-  drbdadm: ['config', 'language', 'options', 'control', 'drbdsetup', 'drbdmeta'],
+  health: ['config', 'language', 'control', 'system'],
+  status: ['health', 'lab', 'config', 'language', 'control', 'drbdadm/why', 'drbdadm/host', 'drbdmeta'],
+  placement: ['status', 'health', 'lab', 'config', 'control', 'drbdadm/why'],
+  dashboard: ['status', 'health', 'lab', 'control', 'drbdadm/why'],
+  drbdadm: ['config', 'language', 'options', 'control', 'health', 'drbdsetup', 'drbdmeta'],
   daemon: ['engine', 'wire', 'metadata', 'control', 'options', 'language', 'system'],
   proxy: [
     'control',
@@ -28,6 +32,10 @@ const may = {
   udrbd: [
     'lab',
     'rehearse',
+    'health',
+    'status',
+    'placement',
+    'dashboard',
     'drbdadm/report',
     'drbdadm/check',
     'config',
@@ -138,6 +146,6 @@ module.exports = {
     tsConfig: { fileName: 'tsconfig.json' },
     tsPreCompilationDeps: true,
     doNotFollow: { path: 'node_modules' },
-    enhancedResolveOptions: { extensions: ['.ts', '.js', '.cjs', '.json'] },
+    enhancedResolveOptions: { extensions: ['.ts', '.tsx', '.js', '.cjs', '.json'] },
   },
 };

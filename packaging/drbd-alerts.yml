@@ -1,5 +1,6 @@
 # Alerts for Prometheus: put this file where rule_files of prometheus.yml finds it. The label "name" is the resource,
 # "instance" the host. Those without udrbd_ in their expression work with drbd-reactor's exporter, too.
+# Clusters are kept apart by every label but "instance": give each cluster its own job, or a label such as "cluster".
 groups:
   - name: drbd
     rules:
@@ -30,6 +31,28 @@ groups:
         annotations:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: I/O hangs'
           description: "The disk or a peer does not complete requests. 'drbdadm why --cluster {{ $labels.name }}' says which."
+      - alert: DrbdIoSuspended
+        # Lost quorum has its own alert.
+        expr: udrbd_resource_problem{problem=~"suspended-user|suspended-no-data|suspended-fencing|io-fails"} == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: I/O is suspended or fails ({{ $labels.problem }})'
+          description: "Programs that use the device hang, or get errors. 'drbdadm why {{ $labels.name }}' prints the command that helps."
+      - alert: DrbdNodeUnfit
+        expr: udrbd_resource_problem{problem=~"engine-defect|votes-not-stored|blank-disk-waits|reader-blocks|removed-node-votes|unreadable-scrub-record"} == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.name }} on {{ $labels.instance }}: {{ $labels.problem }}'
+          description: "'drbdadm why {{ $labels.name }}' explains it."
+      - alert: DrbdClusterProblem
+        # From 'udrbd status --metrics', through the textfile collector of node_exporter.
+        expr: max without (instance) (udrbd_cluster_problem) == 1
+        for: 5m
+        annotations:
+          summary: '{{ $labels.name }}: {{ $labels.problem }}'
+          description: "'udrbd status' on any node explains it."
       - alert: DrbdBadBlocks
         expr: udrbd_device_bad_blocks > 0
         for: 1m
@@ -70,7 +93,11 @@ groups:
           summary: '{{ $labels.name }} on {{ $labels.instance }}: no space for the disk within 4 hours'
           description: 'The disk of volume {{ $labels.volume }} is a sparse file, and its file system fills up. Writes wait when it is full.'
       - alert: DrbdBackupOld
-        expr: time() - max by (name, volume) (udrbd_backup_last_success_timestamp_seconds) > 36 * 3600
+        # Any node may have taken it. Where none has succeeded yet, the time counts from when backups were turned on.
+        expr: >-
+          time() - (max without (instance, minor) (udrbd_backup_last_success_timestamp_seconds) > 0
+          or min without (instance, minor) (udrbd_backup_expected_since_timestamp_seconds)
+          or max without (instance, minor) (udrbd_backup_last_success_timestamp_seconds)) > 36 * 3600
         for: 6h
         labels: { severity: warning }
         annotations:
@@ -100,7 +127,7 @@ groups:
         expr: >-
           drbd_peerdevice_outofsync_bytes > 0
           and delta(drbd_peerdevice_outofsync_bytes[15m]) == 0
-          and on (instance, name, conn_name) drbd_connection_state{drbd_connection_state="Connected"} == 1
+          and ignoring (volume, drbd_connection_state) drbd_connection_state{drbd_connection_state="Connected"} == 1
         for: 5m
         labels: { severity: warning }
         annotations:

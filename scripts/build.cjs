@@ -4,6 +4,7 @@ const fs = require('node:fs');
 const path = require('node:path');
 const vm = require('node:vm');
 const esbuild = require('esbuild');
+const { buildDashboard } = require('./build-dashboard.cjs');
 const { koffiBundle, prepareKoffi } = require('./build-koffi.cjs');
 const { collectLicenses } = require('./collect-licenses.cjs');
 const version = require('./version.cjs').versionOfSources();
@@ -192,6 +193,7 @@ async function build() {
     }),
   );
   jobs.push(esbuild.build({ ...common, ...prepareKoffi(), minifyWhitespace: true }));
+  jobs.push(buildDashboard(root, path.join(dist, 'dashboard.html')));
   for (const name of vendored) {
     jobs.push(
       esbuild.build({

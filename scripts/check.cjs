@@ -13,7 +13,7 @@ const LANES = [
     citations: 'node scripts/check-citations.cjs',
   },
   {
-    types: 'tsc --noEmit',
+    types: 'tsc --noEmit && tsc -p src/dashboard/page',
     lint: 'oxlint --deny-warnings && oxfmt --check',
     unused: 'knip --no-progress --no-config-hints',
   },

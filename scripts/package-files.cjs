@@ -100,8 +100,13 @@ function addDocumentation() {
   ])
     write(docPath(name), withMovedLinks(name));
   const pictures = names('docs/pictures').map((name) => `docs/pictures/${name}`);
-  for (const name of ['packaging/drbd-alerts.yml', 'grammar/options.json', ...pictures])
-    write(docPath(name), text(name));
+  for (const name of [
+    'packaging/drbd-alerts.yml',
+    'packaging/grafana-dashboard.json',
+    'grammar/options.json',
+    ...pictures,
+  ])
+    write(docPath(name), fs.readFileSync(source(name)));
   write(
     'usr/share/doc/udrbd/copyright',
     `${text('LICENSE')}\n${text('dist/licenses.txt')}\nNode.js: see /usr/lib/udrbd/runtime/LICENSE\n`,

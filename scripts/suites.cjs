@@ -28,6 +28,7 @@ const LONG_FILES = [
   'test/daemon/scrub/bad-blocks.test.ts',
   'test/daemon/scrub/random-damage.test.ts',
   'test/daemon/tcp-network.test.ts',
+  'test/dashboard/page.test.ts',
   'test/drbdmeta/differences.test.ts',
   'test/drbdmeta/golden-command-lines.test.ts',
   'test/drbdmeta/power-cut.test.ts',
@@ -81,6 +82,7 @@ const LONG_FILES = [
   'test/engine/restart/restarts.test.ts',
   'test/engine/searched/passing.test.ts',
   'test/lab/own-resources.test.ts',
+  'test/placement/without-manager.test.ts',
   'test/proxy/lent-pages.test.ts',
   'test/proxy/streams.test.ts',
   'test/rehearse/command.test.ts',
@@ -120,6 +122,7 @@ const ONLY_IN_RELEASE = [
   'test/clients/administrators',
   'test/clients/backups',
   'test/clients/changes',
+  'test/clients/daily-work',
   'test/clients/debian',
   'test/clients/fail-over',
   'test/clients/reactor',
@@ -263,7 +266,7 @@ const suites = {
   'operations-two-disks-client': operationsOn('two-disks-client'),
   drbd9: { what: "the kernel's DRBD 9 as the peer", ...inBand('test/kernel-peer/[^/]+$'), needs: 'UDRBD_KERNEL_MODULES' },
   piraeus: { what: 'the chart under the real Piraeus', ...inBand('test/kubernetes/cluster/piraeus'), needs: 'UDRBD_PIRAEUS' },
-  reactor: { what: '`udrbd apply` with drbd-reactor', ...inBand('test/clients/reactor'), needs: 'UDRBD_REACTOR' },
+  reactor: { what: '`udrbd apply` with drbd-reactor', ...inBand('test/clients/reactor', 'test/clients/daily-work'), needs: 'UDRBD_REACTOR' },
   scenarios: { what: "LINBIT's scenarios, except the known failures", get command() { return scenarioCommand(); }, cases: [/^(\d+) passed, \d+ failed/, 'scenarios'], needs: 'UDRBD_SCENARIOS' },
 };
 

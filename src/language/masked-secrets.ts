@@ -29,5 +29,9 @@ export function wordsWithoutSecrets(words: readonly string[]): readonly string[]
 const SHARED_SECRET =
   /(shared-secret(?:"\s*:\s*|=|(?:\s|#[^\n]*\n)+))("(?:[^"\\\n]|\\.)*"?|(?:\\.|[^\s;])+)/g;
 
+/** The address of a webhook is its password, and a command may have one. */
+const NOTIFY_TARGET = /(#\W*udrbd:\W*notify[ \t]+)[^\n]*/g;
+
 /** A whole configuration, or output about one, for files that are passed on. It stays valid, and does not tell their lengths. */
-export const secretsRemoved = (text: string): string => text.replaceAll(SHARED_SECRET, '$1"(removed)"');
+export const secretsRemoved = (text: string): string =>
+  text.replaceAll(SHARED_SECRET, '$1"(removed)"').replaceAll(NOTIFY_TARGET, '$1(removed)');

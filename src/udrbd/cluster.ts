@@ -19,6 +19,9 @@ export { MAX_PEERS_OF_INIT as MAX_PEERS } from '../config/file-of-init';
 export const MANAGERS = ['pacemaker', 'reactor'] as const;
 export type Manager = (typeof MANAGERS)[number];
 
+export const FILESYSTEMS = ['ext4', 'xfs', 'btrfs'] as const;
+export type Filesystem = (typeof FILESYSTEMS)[number];
+
 export const TIMEOUTS = ['short', 'long'] as const;
 export type Timeouts = (typeof TIMEOUTS)[number];
 
@@ -33,6 +36,10 @@ export interface JoinNotes {
   /** Of the activity log in new meta-data; undefined: DRBD's usual size. */
   readonly logBytes?: number | undefined;
   readonly mount: string | undefined;
+  /** The one that `join` makes; undefined: ext4. */
+  readonly filesystem?: Filesystem | undefined;
+  /** The floating address, perhaps with `/PREFIX`. */
+  readonly address?: string | undefined;
   readonly services: readonly string[];
   readonly manager: Manager | undefined;
   /** Whether the timer of `udrbd scrub` is on; undefined: it is left as it is. */
@@ -41,6 +48,8 @@ export interface JoinNotes {
   readonly backup?: string | false | undefined;
   /** The device UUID that its first secret has given the disks, in hex; undefined until the secret is replaced. */
   readonly identity?: string | undefined;
+  /** A mail address, a webhook or a command. It may be a secret. */
+  readonly notify?: string | undefined;
   readonly removed: readonly Pick<ClusterNode, 'id' | 'name'>[];
 }
 

@@ -28,9 +28,18 @@ function notesOf({ cluster }: ClusterFile): ReadonlyMap<string, string> {
   const notes = noteLines(cluster).map((line) => line.split(' ').slice(2));
   const valueOf = (key: string): string =>
     notes.flatMap(([name, ...value]) => (name === key ? value : [])).join(' ');
-  const keys = ['size', 'thin', 'mount', 'service', 'manager', 'scrub', 'backup'].filter(
-    (key) => valueOf(key) !== '',
-  );
+  const keys = [
+    'size',
+    'thin',
+    'mount',
+    'filesystem',
+    'address',
+    'service',
+    'notify',
+    'manager',
+    'scrub',
+    'backup',
+  ].filter((key) => valueOf(key) !== '');
   return new Map(keys.map((key) => [key, valueOf(key)]));
 }
 
@@ -38,7 +47,7 @@ function changedValues(before: ReadonlyMap<string, string>, after: ReadonlyMap<s
   return [...new Set([...before.keys(), ...after.keys()])].flatMap((place) => {
     const [was, now] = [before.get(place), after.get(place)];
     if (was === now) return [];
-    if (place.endsWith('shared-secret')) return `change ${place}`;
+    if (place.endsWith('shared-secret') || place === 'notify') return `change ${place}`;
     if (now === undefined) return `unset ${place} (was ${was})`;
     return `set ${place} ${now}${was === undefined ? '' : ` (was ${was})`}`;
   });

@@ -3,6 +3,7 @@
  * Earlier releases skip that comment, and their files have none: these are known by their checksum.
  */
 import { type Cluster } from './cluster';
+import { withPlainSpaces } from '../config/file-of-init';
 import {
   checksumOf,
   isEdited,
@@ -11,7 +12,6 @@ import {
   shortHash,
   statedChecksum,
   tokensOf,
-  withPlainSpaces,
 } from './join-notes';
 import { type ClusterFile } from './read-cluster';
 

@@ -1,18 +1,12 @@
 /** The `# udrbd:` comments of a resource file, which other tools skip, and the checksum that shows later edits. */
 import { createHash } from 'node:crypto';
+import net from 'node:net';
+import { notesIn } from '../config/file-of-init';
 import { parseSize } from '../lab/size-text';
-import { type JoinNotes, MANAGERS } from './cluster';
+import { kindOfTarget } from '../status/notify/targets';
+import { FILESYSTEMS, type JoinNotes, MANAGERS } from './cluster';
 import { isLogSize } from './log-size';
 import { SetupError } from './setup-error';
-
-const NOTE = /^[ \t]*#[ \t]*udrbd:[ \t]*(\S+)[ \t]*(.*)$/gm;
-
-/** The parser of drbd.conf leaves comments as they are. */
-export const withPlainSpaces = (text: string): string =>
-  text.replace(/\p{Cf}/gu, '').replace(/\p{Zs}/gu, ' ');
-
-const notesIn = (text: string): readonly (readonly [key: string, value: string])[] =>
-  [...withPlainSpaces(text).matchAll(NOTE)].map(([, key = '', value = '']) => [key, value.trim()]);
 
 export function sizeText(bytes: number): string {
   const power = [4, 3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0;
@@ -20,19 +14,22 @@ export function sizeText(bytes: number): string {
 }
 
 export function noteLines(notes: JoinNotes): string[] {
-  const { revision, size, thin, logBytes, mount, services, manager, scrub, backup, identity, removed } =
-    notes;
+  const { revision, size, thin, logBytes, mount, services, manager, scrub, backup, removed } = notes;
+  const { filesystem, address, identity, notify } = notes;
   return [
     `revision ${revision}`,
     ...(size === undefined ? [] : [`size ${sizeText(size)}`]),
     ...(thin === true ? ['thin yes'] : []),
     ...(logBytes === undefined ? [] : [`activity-log ${sizeText(logBytes)}`]),
     ...(mount === undefined ? [] : [`mount ${mount}`]),
+    ...(filesystem === undefined ? [] : [`filesystem ${filesystem}`]),
+    ...(address === undefined ? [] : [`address ${address}`]),
     ...services.map((service) => `service ${service}`),
     ...(manager === undefined ? [] : [`manager ${manager}`]),
     ...(scrub === undefined ? [] : [`scrub ${scrub ? 'yes' : 'no'}`]),
     ...(backup === undefined ? [] : [`backup ${backup || 'no'}`]),
     ...(identity === undefined ? [] : [`identity ${identity}`]),
+    ...(notify === undefined ? [] : [`notify ${notify}`]),
     ...removed.map(({ id, name }) => `removed ${id} ${name}`),
   ].map((note) => `# udrbd: ${note}`);
 }
@@ -65,13 +62,22 @@ export const isFromInit = (text: string): boolean => statedChecksum(text) !== un
 /** A unit can name it as it is. */
 export const PLAIN_FOLDER = /^\/[\p{L}\p{M}\p{N}_./+@-]+$/u;
 
+/** `ADDRESS` or `ADDRESS/PREFIX`. */
+export function isFloatingAddress(text: string): boolean {
+  const [, address = '', prefix = 1] = /^([\da-f.:]+)(?:\/([1-9]\d*))?$/i.exec(text) ?? [];
+  return net.isIP(address) !== 0 && Number(prefix) <= (net.isIPv6(address) ? 128 : 32);
+}
+
 const KEYS = [
   'revision',
   'size',
   'thin',
   'activity-log',
   'mount',
+  'filesystem',
+  'address',
   'service',
+  'notify',
   'manager',
   'scrub',
   'backup',
@@ -96,6 +102,9 @@ export function readNotes(text: string, file: string): JoinNotes {
       isLogSize(parseSize(value) ?? 0) ? parseSize(value) : undefined,
     )[0],
     mount: all('mount', (value) => (value.startsWith('/') ? value : undefined))[0],
+    filesystem: all('filesystem', (value) => FILESYSTEMS.find((name) => name === value))[0],
+    address: all('address', (value) => (isFloatingAddress(value) ? value : undefined))[0],
+    notify: all('notify', (value) => kindOfTarget(value) && value)[0],
     services: all('service', (value) => (/^\w/.test(value) ? value : undefined)),
     manager: all('manager', (value) => MANAGERS.find((name) => name === value))[0],
     scrub: all('scrub', (value) => (/^(yes|no)$/.test(value) ? value === 'yes' : undefined))[0],

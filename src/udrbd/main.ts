@@ -9,6 +9,11 @@ import { LabError } from '../lab/lab';
 import { isEnding } from '../lab/run-on-host';
 import { say } from '../lab/say';
 import { rehearseCommand } from '../rehearse/command';
+import { dashboardCommand } from '../dashboard/dashboard-command';
+import { placementCommands, placementHelpers } from '../placement/commands';
+import { notifyCommand } from '../status/notify/notify-command';
+import { statusCommand } from '../status/status-command';
+import { ClusterError } from '../status/survey';
 import { applyCommand } from './apply/apply-command';
 import { nodeCommand } from './apply/node-command';
 import { backupCommand } from './backup/backup-command';
@@ -58,6 +63,9 @@ function describe(): Command {
     .enablePositionalOptions();
   for (const command of [initCommand(), applyCommand(), joinCommand(), removeCommand(), unitsCommand()])
     program.addCommand(withUsualModes(command));
+  for (const command of [statusCommand(), dashboardCommand(), ...placementCommands(), notifyCommand()])
+    program.addCommand(command);
+  for (const command of placementHelpers()) program.addCommand(command, { hidden: true });
   program.addCommand(backupCommand()).addCommand(restoreCommand()).addCommand(scrubCommand());
   program.addCommand(clearTextCommand());
   program
@@ -97,7 +105,7 @@ function describe(): Command {
 /** Only a fault of udrbd itself is worth a stack. */
 function textOf(error: unknown): string | undefined {
   if (!(error instanceof Error)) return String(error);
-  const isExpected = [ControlError, LabError, SetupError].some((kind) => error instanceof kind);
+  const isExpected = [ClusterError, ControlError, LabError, SetupError].some((kind) => error instanceof kind);
   return isExpected || 'syscall' in error ? error.message : error.stack;
 }
 

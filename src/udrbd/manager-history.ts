@@ -3,7 +3,8 @@
  * itself first. These files are edited and copied apart from the resource file, so each has a history of its own.
  */
 import { historyOf, isHistory, REMEMBERED } from './file-history';
-import { shortHash, withPlainSpaces } from './join-notes';
+import { withPlainSpaces } from '../config/file-of-init';
+import { shortHash } from './join-notes';
 
 export const withoutHistory = (text: string): string =>
   text

@@ -156,3 +156,17 @@ function clusterIn(
   };
   return { cluster, text, resource };
 }
+
+/** The arguments of a command that takes several resources. */
+export function readEach(all: readonly string[]): { given: string; file: string; read: ParsedFile }[] {
+  const files = [...new Set(all)].map((given) => {
+    const file = fileOrInstalled(given);
+    return { given, file, read: readCluster(file) };
+  });
+  for (const [name, same] of Map.groupBy(files, ({ read }) => read.cluster.name))
+    if (same.length > 1)
+      throw new SetupError(
+        `${same.map(({ given }) => given).join(' and ')} are both ${name}: give one of them`,
+      );
+  return files;
+}

@@ -10,7 +10,8 @@ shift 2
 cut_power() {
   pid=$(cat "$base/$1/init")
   loops=$(stat -c %T "/proc/$pid/root/dev/"drbd[0-9]* 2>/dev/null || :)
-  kill -9 "$pid"
+  # It may have shut down by itself.
+  [ ! -e "/proc/$pid" ] || kill -9 "$pid"
   while [ -e "/proc/$pid" ]; do sleep 0.1; done
   rm "$base/$1/init"
   for minor in $loops; do

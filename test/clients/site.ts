@@ -1,4 +1,6 @@
 /** Debian hosts n1 to n4 with sshd and PostgreSQL, at which a user types. */
+import fs from 'node:fs';
+import path from 'node:path';
 import { singleQuoted } from '../../src/control/program/shell';
 import { type Manager } from '../../src/udrbd/cluster';
 import { until } from '../until';
@@ -64,6 +66,14 @@ export class Site {
     if (manager !== 'reactor') return;
     this.hosts.copyTo(node, reactor, '/usr/sbin/drbd-reactor');
     await this.type(node, REACTOR);
+    // For a floating address: two more files of drbd-reactor, if they lie next to the program.
+    const [wrapper = '', unit = ''] = ['ocf-rs-wrapper', 'ocf.rs@.service'].map((name) =>
+      path.join(path.dirname(reactor), name),
+    );
+    if (!fs.existsSync(wrapper)) return;
+    await this.type(node, 'install -D -m 755 /dev/null /usr/libexec/drbd-reactor/ocf-rs-wrapper');
+    this.hosts.copyTo(node, wrapper, '/usr/libexec/drbd-reactor/ocf-rs-wrapper');
+    this.hosts.copyTo(node, unit, '/etc/systemd/system/ocf.rs@.service');
   }
   async powerOff(node: string): Promise<void> {
     this.running.delete(node);

@@ -51,10 +51,7 @@ export const IMPOSSIBLE = {
     (text) => text.replace('# udrbd: size', '# udrbd: manager reactor\n$&'),
     /manager cannot be changed/,
   ],
-  'a service': [
-    (text) => text.replace('# udrbd: size', '# udrbd: service x.service\n$&'),
-    /services cannot be changed/,
-  ],
+  'a service': [(text) => text.replace('# udrbd: size', '# udrbd: service x.service\n$&'), /need a manager/],
   'only the head': [(text) => text.slice(0, 60), /empty, or cut off/],
   'no end': [(text) => text.slice(0, text.indexOf('node-id')), /cannot be used/],
 } satisfies Record<string, readonly [HandEdit, RegExp]>;

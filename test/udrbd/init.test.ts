@@ -5,12 +5,13 @@ import path from 'node:path';
 import { applyCommand } from '../../src/udrbd/apply/apply-command';
 import { type InitArguments } from '../../src/udrbd/init/arguments';
 import { initCommand } from '../../src/udrbd/init/init-command';
+import { changedManagerFiles } from '../../src/udrbd/init/manager-files';
 import { changedCluster, newCluster } from '../../src/udrbd/init/plan-cluster';
 import { resourceFile } from '../../src/udrbd/init/resource-file';
 import { joinCommand } from '../../src/udrbd/join/join-command';
 import { isEdited } from '../../src/udrbd/join-notes';
 import { readCluster } from '../../src/udrbd/read-cluster';
-import { mountUnit, resourceTarget } from '../../src/udrbd/systemd-names';
+import { mountUnit, resourceTarget } from '../../src/health/systemd-names';
 import { removeCommand } from '../../src/udrbd/remove/remove-command';
 import { unitsCommand } from '../../src/udrbd/units-command';
 import { hasTerminal, Terminal } from '../e2e/terminal';
@@ -107,7 +108,12 @@ test.each<[Partial<InitArguments>, RegExp]>([
   [{ mount: '/' }, /cannot mount/],
   [{ mount: '/srv', service: ['a'] }, /needs --manager/],
   [{ mount: '/srv', manager: 'reactor', service: ['a b'] }, /not the name of a systemd service/],
-  [{ manager: 'reactor' }, /needs --mount/],
+  [{ filesystem: 'xfs' }, /needs --mount/],
+  [{ disk: ['/d'], size: '64M', mount: '/srv', filesystem: 'xfs' }, /304M or more/],
+  [{ address: '10.0.0.100' }, /needs --manager/],
+  [{ manager: 'reactor', address: '10.0.0.100/33' }, /not an IP address/],
+  [{ manager: 'reactor', address: '192.0.2.1/24' }, /belongs to n1/],
+  [{ notify: 'admin' }, /--notify takes/],
   [{ node: nodes(2), mount: '/srv', manager: 'pacemaker' }, /needs a third node/],
   [{ port: '70000' }, /--port takes/],
 ])('%j is refused', (given, message) => expect(() => plan(given)).toThrow(message));
@@ -130,6 +136,32 @@ test('a change keeps the secret and the node ids, and never gives an id to anoth
     /second step/,
   );
   expect(() => changedCluster({ ...nothing, port: '1' }, second)).toThrow(/--port cannot be changed/);
+});
+
+test.each([
+  [
+    'pacemaker',
+    '.crm',
+    /^primitive ip-r0 .* ip=10.0.0.101 op [^]*^group services-r0 volume-r0 ip-r0 a-r0 b-r0 \\$/m,
+  ],
+  [
+    'reactor',
+    '.toml',
+    /^start = \['ocf:heartbeat:IPaddr2 address ip=10.0.0.101', 'a.service', 'b.service'\]$/m,
+  ],
+] as const)('an address and a service are added to the edited file of %s', (manager, suffix, result) => {
+  let cluster = plan({ manager, service: ['a'] });
+  let text = `${changedManagerFiles(cluster, () => undefined)[suffix]}# mine\n`;
+  for (const change of [{ address: '10.0.0.100/24', service: ['b'] }, { address: '10.0.0.101' }]) {
+    const before = cluster;
+    cluster = changedCluster({ ...nothing, ...change }, before);
+    text =
+      changedManagerFiles(cluster, (one) => (one === suffix ? text : undefined), undefined, before)[suffix] ??
+      '';
+  }
+  expect(text).toMatch(result);
+  expect(text).toContain('# mine');
+  expect(text).not.toContain('10.0.0.100');
 });
 
 test('line ends, encodings and comments are no edit; an option or a note is', () => {

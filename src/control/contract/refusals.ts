@@ -2,6 +2,7 @@
  * Why the engine refused, declined or dropped something, with the facts, and what else `drbdadm why` needs that DRBD's
  * status does not show. Sizes are in sectors.
  */
+import { type Latency, type Operation } from './latency';
 import { type Hex64 } from './snapshot';
 
 /** The facts of each kind of reason; the JSON Schema is made from this table. */
@@ -117,6 +118,7 @@ export interface VolumeFacts {
   readonly otherSectorSizes?: readonly OtherSectorSize[];
   /** Milliseconds for which the oldest request to the disk has been under way. */
   readonly diskWait?: number;
+  readonly latency?: Readonly<Record<Operation, Latency>>;
   /** It waits because the file system that holds the disk is full. */
   readonly isOutOfRoom?: boolean;
   readonly blockDevice?: BlockDeviceFacts;

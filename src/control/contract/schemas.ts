@@ -329,6 +329,8 @@ function refusalSchema(table: RefusalTable): Schema {
 
 const remembered = { at: count, times: count };
 
+const latency = object({ count, bytes: count, microseconds: count, buckets: list(count) });
+
 /** What the daemon may send. */
 export const serverMessageSchema: Schema = {
   $schema: 'http://json-schema.org/draft-07/schema#',
@@ -379,6 +381,7 @@ export const serverMessageSchema: Schema = {
           'badRead?': object({ offset: count, length: count }),
           'otherSectorSizes?': list(object({ peerNodeId: count, own: count, theirs: count })),
           'diskWait?': count,
+          'latency?': object({ read: latency, write: latency, flush: latency }),
           'missingBlockDevice?': object({ node: text, reason: text, hasFailed: flag }),
           'isOutOfRoom?': flag,
           'blockDevice?': object({ node: text, driver: text, 'growsWhenClosed?': flag }),

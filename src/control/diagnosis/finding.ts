@@ -54,6 +54,8 @@ export interface Case extends ScrubRecords {
   readonly facts?: ResourceFacts | undefined;
   readonly configured?: Configured | undefined;
   readonly openers?: readonly DeviceOpener[] | undefined;
+  /** Sentences about who keeps its file system mounted; looked for only after a refused demotion. */
+  readonly mountHolders?: readonly string[] | undefined;
   /** Of the volumes whose disk is a file. */
   readonly space?: readonly VolumeSpace[] | undefined;
   /** When the host was asked, in milliseconds since 1970 by its own clock. */

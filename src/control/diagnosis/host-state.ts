@@ -8,6 +8,8 @@ export interface NamedNode {
   readonly nodeId: number;
   /** Of a stacked resource: the hosts of the lower one, any of which may be this node. */
   readonly runsOn?: readonly string[];
+  /** On purpose. */
+  readonly isDiskless?: boolean;
 }
 
 export interface ConfiguredPeer extends NamedNode {
@@ -51,6 +53,8 @@ export interface HostState extends Omit<Case, 'resource'> {
   readonly pacemaker?: Management | undefined;
   /** The first syntax error in this host's configuration. */
   readonly syntaxError?: string | undefined;
+  /** The resource runs, and its configuration has no section for this host's name, only for these. */
+  readonly unknownName?: readonly string[] | undefined;
   /** Disks that are attached, and whose paths no longer exist. */
   readonly deletedDisks?: readonly string[] | undefined;
   /** Absent where it is not up. */

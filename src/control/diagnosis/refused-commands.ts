@@ -20,7 +20,9 @@ function heldOpen(subject: Case): readonly Finding[] {
       weight: Weight.Note,
       title: `'${refused.command}' was refused`,
       since: refused.at,
-      meaning: `The device is held open by ${openerNames(subject)}.`,
+      meaning: [`The device is held open by ${openerNames(subject)}.`, ...(subject.mountHolders ?? [])].join(
+        ' ',
+      ),
       steps: [
         {
           first: 'stop that program, or unmount the file system',

@@ -7,7 +7,7 @@ import { type ControlServerCallbacks } from '../channel/served-client';
 import { byResource } from '../contract/openers';
 import { diagnose } from '../diagnosis/diagnose';
 import { type FileSpace, spaceFinder } from '../diagnosis/disk-space';
-import { type BackupTimes, readBackupTimes } from '../channel/backup-records';
+import { type BackupRecords, readBackupRecords } from '../channel/backup-records';
 import { type ScrubRecords } from '../scrub/findings';
 import { readAllScrubRecords } from '../scrub/records';
 import { serveMetrics } from './metrics-http';
@@ -57,9 +57,9 @@ export class MetricsServer {
   private readonly server: http.Server;
   private latest: { readonly at: number; readonly text: Promise<string> } | undefined;
   private readonly fileSpace = patiently<readonly FileSpace[]>(() => this.source.fileSpace?.(), []);
-  private readonly backups = patiently<BackupTimes>(
-    () => readBackupTimes(this.source.directory),
-    () => undefined,
+  private readonly backups = patiently<BackupRecords | undefined>(
+    () => readBackupRecords(this.source.directory),
+    undefined,
   );
   private readonly scrubs = patiently<(resource: string) => ScrubRecords>(
     () => readAllScrubRecords(this.source.directory),

@@ -2,7 +2,8 @@
  * The state of all resources in the text format of Prometheus, with the names and labels of drbd-reactor's exporter, so that
  * dashboards made for it work. What is ours alone begins with `udrbd_`.
  */
-import { type BackupTimes } from '../channel/backup-records';
+import { type BackupRecords } from '../channel/backup-records';
+import { type Latency, LATENCY_BUCKETS, OPERATIONS } from '../contract/latency';
 import { promotionOf } from '../contract/promotion';
 import { type ConnectionSnapshot, type DeviceSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
 import {
@@ -50,6 +51,8 @@ const descriptions = {
   drbd_device_lowerpending: ['gauge', 'Pending requests to the local disk'],
   drbd_device_alsuspended: ['gauge', '1 while activity log updates are suspended'],
   udrbd_device_disk_wait_seconds: ['gauge', 'Age of the oldest request to the local disk'],
+  udrbd_device_request_duration_seconds: ['histogram', "From the application's request to its completion"],
+  udrbd_device_request_bytes_total: ['counter', 'Data that the application has read or written'],
   udrbd_device_bad_blocks: [
     'gauge',
     'Blocks that the local disk cannot give, and that no peer had a copy of',
@@ -67,6 +70,7 @@ const descriptions = {
     'gauge',
     'The moment of the last good backup on this node; 0 if all have failed',
   ],
+  udrbd_backup_expected_since_timestamp_seconds: ['gauge', 'When nightly backups were turned on'],
   udrbd_scrub_last_finished_timestamp_seconds: ['gauge', 'When the last whole scrub on this node ended'],
   udrbd_scrub_started_timestamp_seconds: ['gauge', 'When the scrub began that has not ended on this node'],
   udrbd_scrub_found_blocks: ['gauge', 'Damaged blocks that the last whole scrub on this node found'],
@@ -83,7 +87,7 @@ type Name = keyof typeof descriptions;
 
 const escaped = (text: string): string =>
   text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n');
-const labelsOf = (labels: Readonly<Record<string, string | number>>): string =>
+export const labelsOf = (labels: Readonly<Record<string, string | number>>): string =>
   Object.entries(labels)
     .map(([name, value]) => `${name}="${escaped(String(value))}"`)
     .join(',');
@@ -97,7 +101,7 @@ export class MetricsText {
     this.put('drbd_version', labelsOf({ kmod: release, utils: release }), 1);
   }
 
-  add({ resource, facts, space, scrub }: Case, findings: readonly Finding[], backups?: BackupTimes): void {
+  add({ resource, facts, space, scrub }: Case, findings: readonly Finding[], backups?: BackupRecords): void {
     this.resources += 1;
     const { info, name } = resource;
     const labels = labelsOf({ name });
@@ -113,12 +117,22 @@ export class MetricsText {
       const { volume, minor } = device;
       const ofDevice = labelsOf({ name, volume, minor });
       this.device(ofDevice, device);
-      const { diskWait = 0, badBlocks = [] } = facts?.volumes.find((one) => one.volume === volume) ?? {};
+      const {
+        diskWait = 0,
+        badBlocks = [],
+        latency,
+      } = facts?.volumes.find((one) => one.volume === volume) ?? {};
       this.put('udrbd_device_disk_wait_seconds', ofDevice, diskWait / 1000);
+      if (latency !== undefined)
+        for (const operation of OPERATIONS)
+          this.latency(`${ofDevice},${labelsOf({ operation })}`, latency[operation]);
       this.put('udrbd_device_bad_blocks', ofDevice, blocksOf(badBlocks));
       for (const one of space ?? []) if (one.volume === volume) this.space(ofDevice, one);
       for (const one of scrub ?? []) if (one.volume === volume) this.scrub(ofDevice, one);
-      const backup = backups?.(name, volume);
+      const backup = backups?.last(name, volume);
+      const expected = backups?.expectedSince(name);
+      if (expected !== undefined)
+        this.put('udrbd_backup_expected_since_timestamp_seconds', ofDevice, expected / 1000);
       if (backup !== undefined)
         this.put('udrbd_backup_last_success_timestamp_seconds', ofDevice, backup / 1000);
     }
@@ -158,6 +172,19 @@ export class MetricsText {
     this.put('drbd_peerdevice_received_bytes', labels, (statistics?.received ?? 0) * SECTOR);
   }
 
+  /** Nothing before the first request: most volumes are Secondary, and a histogram has many series. */
+  private latency(labels: string, { count, bytes, microseconds, buckets }: Latency): void {
+    if (count === 0) return;
+    const name = 'udrbd_device_request_duration_seconds';
+    let sum = 0;
+    for (const [index, limit] of LATENCY_BUCKETS.entries())
+      this.put(name, `${labels},le="${limit / 1000}"`, (sum += buckets[index] ?? 0), '_bucket');
+    this.put(name, `${labels},le="+Inf"`, count, '_bucket');
+    this.put(name, labels, microseconds / 1e6, '_sum');
+    this.put(name, labels, count, '_count');
+    this.put('udrbd_device_request_bytes_total', labels, bytes);
+  }
+
   private space(labels: string, { free, total, promised }: VolumeSpace): void {
     this.put('udrbd_device_filesystem_free_bytes', labels, free);
     this.put('udrbd_device_filesystem_size_bytes', labels, total);
@@ -191,8 +218,8 @@ export class MetricsText {
     this.put('drbd_device_alsuspended', labels, statistics.alSuspended);
   }
 
-  private put(name: Name, labels: string, value: number | boolean): void {
-    const line = `${name}${labels === '' ? '' : `{${labels}}`} ${Number(value)}\n`;
+  private put(name: Name, labels: string, value: number | boolean, suffix = ''): void {
+    const line = `${name}${suffix}${labels === '' ? '' : `{${labels}}`} ${Number(value)}\n`;
     this.lines.set(name, (this.lines.get(name) ?? '') + line);
   }
 

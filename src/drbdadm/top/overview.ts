@@ -2,7 +2,7 @@
 import { type DeviceOpener } from '../../control/contract/openers';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
 import { ConnectionState, diskStateName, Role, roleName } from '../../control/contract/states';
-import { diagnose } from '../../control/diagnosis/diagnose';
+import { diagnoseHost } from '../../control/diagnosis/diagnose';
 import { type Case, type Finding, peerName, Weight } from '../../control/diagnosis/finding';
 import { durationText, sizeText } from '../../control/diagnosis/quantities';
 import { progressOf } from '../../control/diagnosis/resync-speed';
@@ -21,9 +21,9 @@ export interface Row {
   readonly weight: number;
 }
 
-function rowOf(subject: Case): Row {
+function rowOf(subject: Case & HostState): Row {
   const { host, resource, openers = [] } = subject;
-  const findings = diagnose(subject);
+  const findings = diagnoseHost(subject);
   const key = `${host}/${resource.name}`;
   return { key, host, resource, openers, findings, weight: findings[0]?.weight ?? -1 };
 }
@@ -31,7 +31,7 @@ function rowOf(subject: Case): Row {
 export const rowsOf = (states: readonly HostState[]): readonly Row[] =>
   states.flatMap((state) => {
     const subject = caseOf(state);
-    return subject === undefined ? [] : [rowOf(subject)];
+    return subject === undefined ? [] : [rowOf({ ...state, ...subject })];
   });
 
 export const orders = ['problems', 'name', 'out of sync', 'size'] as const;

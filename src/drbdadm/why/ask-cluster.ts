@@ -11,21 +11,21 @@ import {
 import { runToEnd } from '../../control/program/run-to-end';
 import { shellWord, sshCommand } from '../../control/program/shell';
 import { errorMessage } from '../../control/program/system-error';
+import { type ClusterAnswers } from '../../health/answers';
+import { type NodeState } from '../../health/duties';
 import { askHost, type LocalHost } from './ask-host';
 import { readStateDocument } from './state-document';
 
-export interface ClusterAnswers {
-  readonly name: string;
-  readonly hosts: readonly HostState[];
-  readonly silent: readonly SilentHost[];
-}
-
 /** The states, or why there are none. */
-type Answer = readonly HostState[] | string;
+export type Answer = readonly NodeState[] | string;
 
 const PATIENCE = 60_000;
 
-async function overSsh(host: string, names: readonly string[], env: NodeJS.ProcessEnv): Promise<Answer> {
+export async function overSsh(
+  host: string,
+  names: readonly string[],
+  env: NodeJS.ProcessEnv,
+): Promise<Answer> {
   const remote = [env.UDRBD_REMOTE_DRBDADM || 'drbdadm', 'why', '--state', ...names.map(shellWord)].join(' ');
   const signal = AbortSignal.timeout(PATIENCE);
   try {
@@ -38,7 +38,7 @@ async function overSsh(host: string, names: readonly string[], env: NodeJS.Proce
   }
 }
 
-async function inLab(host: LocalHost, names: readonly string[]): Promise<Answer> {
+export async function askDirectly(host: LocalHost, names: readonly string[]): Promise<Answer> {
   try {
     return await askHost(host, names);
   } catch (error) {
@@ -54,7 +54,7 @@ export function otherNodes(state: HostState): readonly NamedNode[] {
 }
 
 /** The hosts to ask. Each host of the resource below a stacked one may run that node, this host's own too. */
-const hostsToAsk = (state: HostState): readonly NamedNode[] => [
+export const hostsToAsk = (state: HostState): readonly NamedNode[] => [
   ...otherNodes(state).flatMap(({ name, nodeId, runsOn = [name] }) =>
     runsOn.map((one) => ({ name: one, nodeId })),
   ),
@@ -73,7 +73,7 @@ export const withoutStandbys = (hosts: readonly HostState[]): readonly HostState
     return same.every(isStandby) && same[0] === host;
   });
 
-function sideBySide(own: HostState, answers: ReadonlyMap<string, Answer>): ClusterAnswers {
+export function sideBySide(own: NodeState, answers: ReadonlyMap<string, Answer>): ClusterAnswers {
   const hosts = [own];
   const silent: (SilentHost & { readonly nodeId: number })[] = [];
   for (const { name: host, nodeId } of hostsToAsk(own)) {
@@ -116,7 +116,7 @@ export async function askCluster(
   const others = new Set(own.flatMap(hostsToAsk).map(({ name }) => name));
   const ask = async (host: string): Promise<readonly [string, Answer]> => {
     const local = ways.labHosts.find(({ name }) => name === host);
-    return [host, await (local === undefined ? overSsh(host, names, ways.env) : inLab(local, names))];
+    return [host, await (local === undefined ? overSsh(host, names, ways.env) : askDirectly(local, names))];
   };
   const answers = new Map(
     await Promise.all([...others].filter((host) => !ways.gone.includes(host)).map(ask)),

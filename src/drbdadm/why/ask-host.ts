@@ -7,10 +7,14 @@ import { runDirectoryPath } from '../../control/channel/run-directory';
 import { byResource } from '../../control/contract/openers';
 import { type ResourceFacts } from '../../control/contract/refusals';
 import { type ResourceSnapshot } from '../../control/contract/snapshot';
+import { diagnoseHost } from '../../control/diagnosis/diagnose';
 import { spaceFinder } from '../../control/diagnosis/disk-space';
 import { hangingDisks } from '../../control/diagnosis/hanging-io';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { readScrubRecords } from '../../control/scrub/records';
+import { type NodeState } from '../../health/duties';
+import { mountHolders } from '../../health/mount-holders';
+import { deviceNumbers, withDuties } from '../../health/read-duties';
 import { shownText } from '../../language/diagnostic';
 import { askPacemaker } from './ask-pacemaker';
 import { configuredOf, mayHang, utf8 } from './configured';
@@ -58,6 +62,12 @@ const syntaxErrorIn = ({ diagnostics }: LoadResult): string | undefined =>
     .filter(({ severity }) => severity === 'error')
     .map((error) => utf8(shownText(error)).trim())
     .find((text) => text.includes('Parse error'));
+
+/** The host names of a resource that the configuration has, but not for this host. */
+const namesOfOthers = (loaded: LoadResult | undefined, name: string): string[] | undefined =>
+  loaded?.config.resources
+    .find((one) => one.ignore && utf8(one.name) === name && one.hosts.every(({ kind }) => kind === 'on'))
+    ?.hosts.flatMap(({ names }) => names.map(utf8));
 
 function deletedDisks({ devices }: ResourceSnapshot): string[] | undefined {
   const deleted = devices.flatMap(({ disk }) => disk?.backingDevice ?? []).filter(isDeleted);
@@ -113,7 +123,7 @@ export class HostQuestions {
   }
 
   /** Of the resources with these names that it knows, or of all; without their journals. Throws ControlError. */
-  async states(names: readonly string[] = []): Promise<readonly HostState[]> {
+  async states(names: readonly string[] = []): Promise<readonly NodeState[]> {
     const { env, name: host, drbdmeta } = this.host;
     if (this.client?.usable !== true) this.client = await reach(env);
     const running = new Map((await this.client?.dump(undefined, PATIENCE))?.map((one) => [one.name, one]));
@@ -136,6 +146,7 @@ export class HostQuestions {
         openers: openers.get(name),
         space: space?.get(name),
         syntaxError,
+        unknownName: wanted === undefined ? namesOfOthers(loaded, name) : undefined,
         deletedDisks: resource && space?.has(name) === true ? deletedDisks(resource) : undefined,
         pacemaker: managementOf?.(name),
         ...(resource && (await readScrubRecords(runDirectoryPath(env), name))),
@@ -144,16 +155,18 @@ export class HostQuestions {
           wanted && (await configuredOf(wanted, running, facts.get(name), drbdmeta && { env, drbdmeta })),
       });
     }
-    return states;
+    return loaded && drbdmeta ? withDuties(states, loaded, configured, env) : states;
   }
 
-  async withJournal(state: HostState): Promise<HostState> {
-    return { ...state, events: (await this.ask((client) => client.journal(state.name))) ?? [] };
+  async withJournal(given: NodeState): Promise<NodeState> {
+    const state = { ...given, events: (await this.ask((client) => client.journal(given.name))) ?? [] };
+    const isHeld = state.openers !== undefined && diagnoseHost(state).some(({ id }) => id === 'held-open');
+    return isHeld ? { ...state, mountHolders: mountHolders(deviceNumbers(state)) } : state;
   }
 }
 
 /** With their journals. */
-export async function askHost(host: LocalHost, names: readonly string[]): Promise<readonly HostState[]> {
+export async function askHost(host: LocalHost, names: readonly string[]): Promise<readonly NodeState[]> {
   const questions = new HostQuestions(host);
   try {
     const states: HostState[] = [];

@@ -3,8 +3,9 @@ import { type ClusterPlan } from '../../control/diagnosis/cluster/cluster-plan';
 import { diagnoseHost } from '../../control/diagnosis/diagnose';
 import { eventWords } from '../../control/diagnosis/event-words';
 import { type HostState } from '../../control/diagnosis/host-state';
-import { type ClusterAnswers } from './ask-cluster';
-import { filled, saveText, stepText, timeText } from './why-text';
+import { type ClusterAnswers, type ClusterFinding } from '../../health/answers';
+import { clusterFindings } from '../../health/findings';
+import { filled, findingText, saveText, stepText, timeText } from './why-text';
 
 const EVENTS = 30;
 
@@ -24,6 +25,21 @@ export const timeline = (hosts: readonly HostState[]): readonly Moment[] =>
       }),
     )
     .sort((a, b) => a.at - b.at);
+
+/** Hosts that could not be asked are left out: the plan tells of them. */
+export const beyondHosts = (answers: ClusterAnswers): readonly ClusterFinding[] =>
+  clusterFindings(answers).filter(({ host }) => !answers.silent.some((one) => one.host === host));
+
+function beyondText(findings: readonly ClusterFinding[], columns: number): string {
+  const texts = findings.map(({ host, ...finding }) =>
+    findingText(
+      { ...finding, title: host === undefined ? finding.title : `${host}: ${finding.title}` },
+      host ?? '',
+      columns,
+    ),
+  );
+  return texts.length === 0 ? '' : `\nCompared with the configuration:\n${texts.join('')}`;
+}
 
 /** A finding that several hosts share is told once. Worst first. */
 function findingsText(hosts: readonly HostState[], columns: number): string {
@@ -71,15 +87,17 @@ function timelineText(hosts: readonly HostState[], columns: number): string {
 
 /** `again`: how to get the next plan. */
 export function clusterText(
-  { name, hosts }: ClusterAnswers,
+  answers: ClusterAnswers,
   plan: ClusterPlan,
   again: string,
   columns: number,
 ): string {
+  const { name, hosts } = answers;
+  const beyond = beyondText(beyondHosts(answers), columns);
   const title = `${name} on ${hosts.map(({ host }) => host).join(', ')}:`;
   const isWell =
     plan.notes.length + plan.steps.length === 0 && hosts.every((host) => diagnoseHost(host).length === 0);
-  if (isWell) return `${title} all is as it should be.\n`;
+  if (isWell) return beyond === '' ? `${title} all is as it should be.\n` : `${title}\n${beyond}`;
   const notes = plan.notes.map((note) => filled(note, '', columns)).join('');
-  return `${title}\n${notes === '' ? '' : `\n${notes}`}${planText(plan, again, columns)}${findingsText(hosts, columns)}${timelineText(hosts, columns)}`;
+  return `${title}\n${notes === '' ? '' : `\n${notes}`}${planText(plan, again, columns)}${findingsText(hosts, columns)}${beyond}${timelineText(hosts, columns)}`;
 }

@@ -101,6 +101,8 @@ function peerOf({ ignore, peer, name, paths }: Connection): readonly ConfiguredP
 const nodeOf = (host: Host): NamedNode => ({
   name: hostName(host),
   nodeId: Number(host.nodeId),
+  ...(host.kind !== 'stacked' &&
+    host.volumes.every(({ disk }) => disk === undefined) && { isDiskless: true }),
   ...(host.kind === 'stacked' && { runsOn: host.names.map(utf8) }),
 });
 

@@ -2,6 +2,7 @@
 import { decodeServerMessage } from '../../control/channel/message-codec';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { isVolumeRecord } from '../../control/scrub/records';
+import { isNotifyRecord } from '../../health/state-files';
 
 const FORMAT = 1;
 
@@ -55,7 +56,29 @@ const isSpace = shape({
   promised: Number.isFinite,
 });
 const isHold = optional(shape({ reason: isText, command: isText }));
+const isDuties = shape({
+  wanted: shape({
+    manager: optional(isText),
+    mount: optional(isText),
+    mountOptions: isText,
+    services: listOf(isText),
+    address: optional(isText),
+    backup: optional(isText),
+    since: Number.isSafeInteger,
+  }),
+  units: optional(
+    (value) =>
+      shape({})(value) && Object.values(value as object).every(shape({ active: isText, enabled: isText })),
+  ),
+  mounts: listOf(shape({ point: isText, used: optional(Number.isFinite), free: optional(Number.isFinite) })),
+  backupAt: optional(Number.isFinite),
+  backupsSince: optional(Number.isFinite),
+  notified: optional(isNotifyRecord),
+});
 const isState = shape({
+  duties: optional(isDuties),
+  unknownName: optional(listOf(isText)),
+  mountHolders: optional(listOf(isText)),
   pacemaker: optional(shape({ keptDown: isHold, servicesStopped: isHold, failed: optional(isText) })),
   name: isText,
   host: isText,

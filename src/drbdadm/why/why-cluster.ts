@@ -3,7 +3,7 @@ import { type ClusterPlan, planCluster, type Wishes } from '../../control/diagno
 import { ClusterView } from '../../control/diagnosis/cluster/cluster-view';
 import { drbdadm } from '../../control/diagnosis/commands';
 import { listed } from '../../control/diagnosis/finding';
-import { type ClusterAnswers } from './ask-cluster';
+import { type ClusterAnswers } from '../../health/answers';
 import { clusterText } from './cluster-text';
 import { WhyError } from './why-error';
 import { statusOf, whyJson } from './why-json';
@@ -54,7 +54,7 @@ export function tellCluster(resources: readonly ClusterAnswers[], telling: Telli
   ];
   const again = (name: string): string =>
     telling.isFromReports ? 'with new reports.' : drbdadm('why', '--cluster', ...flags, name);
-  const told = resources.filter((answers) => telling.isNamed || statusOf([answers]) !== 'ok');
+  const told = resources.filter((answers) => telling.isNamed || statusOf([answers], true) !== 'ok');
   const texts = told.map((answers) => clusterText(answers, planOf(answers), again(answers.name), columns));
   const count = `${resources.length - told.length} of ${resources.length} resources are as they should be.\n`;
   return [...texts, ...(telling.isNamed ? [] : [count])].join('\n');

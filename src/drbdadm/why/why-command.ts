@@ -4,7 +4,8 @@ import { type Wishes } from '../../control/diagnosis/cluster/cluster-plan';
 import { diagnoseHost } from '../../control/diagnosis/diagnose';
 import { type HostState, isStandby } from '../../control/diagnosis/host-state';
 import { readReports } from '../report/read-reports';
-import { askCluster, type ClusterAnswers } from './ask-cluster';
+import { type ClusterAnswers } from '../../health/answers';
+import { askCluster } from './ask-cluster';
 import { askHost, HostQuestions, type LocalHost } from './ask-host';
 import { otherDriver } from './other-driver';
 import { stateDocument } from './state-document';
@@ -139,7 +140,7 @@ export async function runWhy(request: WhyRequest, world: WhyWorld): Promise<numb
         ? aboutCluster(readReports(names), request, world)
         : await fromDaemon(request, world, questions);
     world.stdout(source === 'state' || request.isJson ? text : printable(text));
-    return isCheck ? exitCodes[statusOf(resources)] : 0;
+    return isCheck ? exitCodes[statusOf(resources, source === 'cluster' || source === 'from')] : 0;
   } catch (error) {
     if (!(error instanceof WhyError || error instanceof ControlError)) throw error;
     world.stderr(printable(`${error.message}\n`));

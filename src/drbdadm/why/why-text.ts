@@ -62,7 +62,7 @@ function stepsText(steps: Finding['steps'], here: string, columns: number): read
   });
 }
 
-function findingText(finding: Finding, here: string, columns: number): string {
+export function findingText(finding: Finding, here: string, columns: number): string {
   const since = finding.since === undefined ? '' : `, since ${timeText(finding.since)}`;
   const steps = stepsText(finding.steps, here, columns);
   return [

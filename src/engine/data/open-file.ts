@@ -1,6 +1,7 @@
 /** An open device: the upper edge of the engine (engine.md 8.2, application-io.ts). */
 import { type Extent, type IoWaiter, type Opener, type OpenerIdentity } from '../application-io';
 import { largestDiscard, largestRequest } from '../facts/device-limits';
+import { type LatencyCounter } from '../model/latency-counter';
 import { type Device } from '../model/objects';
 import { ReadRequest } from '../model/read-request';
 import { NO_DATA, type WriteOperation, WriteRequest } from '../model/write-request';
@@ -30,7 +31,7 @@ export class OpenFile implements Opener {
 
   read(offset: number, into: Uint8Array, waiter: IoWaiter): void {
     const { device } = this;
-    const io = new AppIo(device, waiter);
+    const io = new AppIo(device, waiter, device.io.latency.read, into.length);
     if (!this.isValid(offset, into.length, true)) return io.fail(Errno.EIO);
     const most = largestRequest(device);
     for (let at = 0; at < into.length; at += most) {
@@ -59,7 +60,7 @@ export class OpenFile implements Opener {
     waiter: IoWaiter,
   ): void {
     const { device } = this;
-    const io = new AppIo(device, waiter);
+    const io = new AppIo(device, waiter, device.io.latency.write, data.length);
     if (!this.writable) return io.fail(Errno.EROFS);
     if (!this.isValid(offset, length, operation === 'write')) return io.fail(Errno.EIO);
     // A discard leaves partial sectors at its ends untouched.
@@ -122,9 +123,12 @@ function inTurn<R extends ReadRequest | WriteRequest>(request: R, start: (reques
 class AppIo implements IoWaiter, Task {
   private waitingFor = 1;
   private error: ErrnoCode = 0;
+  private readonly began = this.device.resource.time;
   constructor(
     private readonly device: Device,
     private readonly waiter: IoWaiter,
+    private readonly latency: LatencyCounter,
+    private readonly bytes: number,
   ) {
     device.io.upperPending++;
   }
@@ -156,6 +160,7 @@ class AppIo implements IoWaiter, Task {
     if (this.error === 0) this.error = error;
     if (--this.waitingFor > 0) return;
     this.device.io.upperPending--;
+    if (this.error === 0) this.latency.add(this.device.resource.time - this.began, this.bytes);
     this.waiter.onIoDone(this.error);
   }
 }

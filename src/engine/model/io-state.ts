@@ -1,4 +1,5 @@
 /** What the data path keeps per object; everything in here belongs to data/. */
+import { LatencyCounter } from './latency-counter';
 import { type OpenerIdentity } from '../application-io';
 import { type BackingDevice } from '../disk/backing-device';
 import { type DiskWatch, type WatchedDisk } from '../disk/disk-watch';
@@ -152,6 +153,7 @@ export class DeviceIo {
   suspendCount = 0;
   /** Application requests in the engine: the statistics counter upper-pending. */
   upperPending = 0;
+  readonly latency = { read: new LatencyCounter(), write: new LatencyCounter(), flush: new LatencyCounter() };
   /** Watches the disk of the last attach, from its first request on. */
   diskWatch: DiskWatch | undefined;
   readonly depth = new RequestDepth();

@@ -74,6 +74,7 @@ function volumeFacts(device: Device): VolumeFacts {
   const pendingVoters = unagreedVoters(device);
   const { badRead } = device.io;
   const sectorSizes = device.backing === undefined ? [] : otherSectorSizes(device);
+  const { read, write, flush } = device.io.latency;
   return {
     volume: device.vnr,
     ...(refusal !== undefined && holdsForDevice(device, refusal) && { refusal }),
@@ -89,6 +90,7 @@ function volumeFacts(device: Device): VolumeFacts {
     ...(badBlocks.length > 0 && { badBlocks }),
     ...(badRead && { badRead: inBytes(badRead) }),
     ...(sectorSizes.length > 0 && { otherSectorSizes: sectorSizes }),
+    latency: { read: read.totals, write: write.totals, flush: flush.totals },
     diskWait: Math.floor(device.io.diskWatch?.longestWait ?? 0),
     ...(device.io.diskWatch?.isOutOfRoom === true && { isOutOfRoom: true }),
   };

@@ -6,7 +6,7 @@ import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { besides, type Cluster, listed } from '../cluster';
 import { readIfThere, replaceFile, whyUnsafe } from '../join/put-file';
-import { type ClusterFile, fileOrInstalled, installedFile, readCluster } from '../read-cluster';
+import { type ClusterFile, installedFile, type ParsedFile, readCluster, readEach } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import {
   aboutLeftOut,
@@ -175,14 +175,8 @@ async function checkResult({ subject, plan }: Job, command: string): Promise<voi
     );
 }
 
-async function apply(given: string, options: ApplyOptions): Promise<void> {
-  const [file, command, { without = [] }] = [
-    fileOrInstalled(given),
-    `udrbd apply ${shellWord(given)}`,
-    options,
-  ];
-  const read = readCluster(file);
-  checkFile(read, file);
+async function apply(given: string, file: string, read: ParsedFile, options: ApplyOptions): Promise<void> {
+  const [command, { without = [] }] = [`udrbd apply ${shellWord(given)}`, options];
   const all = read.cluster.nodes.map(({ name }) => name);
   const chosen = chosenNodes(read.cluster, [...all, ...removedNames(read.cluster)], options);
   const named = { ...(await subjectOf(file, read, without)), dataOn: options.dataOn };
@@ -213,13 +207,23 @@ async function apply(given: string, options: ApplyOptions): Promise<void> {
   await (options.dryRun === true ? work() : withClusterLock(command, nodes, work));
 }
 
+/** One after the other, each with its own plan. A mistake in any file is found before the first change. */
+async function applyEach(all: readonly string[], options: ApplyOptions): Promise<void> {
+  const files = readEach(all);
+  for (const { file, read } of files) checkFile(read, file);
+  for (const { given, file, read } of files) {
+    if (files.length > 1) say(1, `== ${read.cluster.name}`);
+    await apply(given, file, read, options);
+  }
+}
+
 export function applyCommand(): Command {
   const command = new Command('apply')
     .description("set up or change all nodes as the file of 'udrbd init' says, over ssh; can be repeated")
-    .argument('<file>', 'the resource file, or the name of a resource that is installed here')
+    .argument('<file...>', 'resource files, or names of resources that are installed here')
     .option(
       '--data-on <host>',
       'the node whose disk has the data to keep; new disks of other nodes are overwritten',
     );
-  return withPlanOptions(command).action(apply);
+  return withPlanOptions(command).action(applyEach);
 }

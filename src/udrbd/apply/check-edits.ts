@@ -4,14 +4,13 @@ import { type PathEnd } from '../../config/model';
 import { reviewRefusals } from '../../drbdadm/check/review-options';
 import { fromBytes } from '../../language/characters';
 import { shownText } from '../../language/diagnostic';
-import { type Cluster, type ClusterNode, endpoint, listed } from '../cluster';
+import { besides, type Cluster, type ClusterNode, endpoint, listed } from '../cluster';
 import { contentsOf } from '../join/disk-contents';
 import { companion } from '../join/install-resource';
 import { type Joining } from '../join/joining';
-import { resourcesFile } from '../join/pacemaker';
 import { type ResourceState } from '../join/resource-state';
 import { sizeText } from '../join-notes';
-import { clusterOfText, type ParsedFile, setUpAnew } from '../read-cluster';
+import { clusterOfText, installedFile, type ParsedFile, setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { fileBytes } from '../log-size';
 import { refuseSizeOption } from '../size-option';
@@ -150,24 +149,30 @@ function checkManager(joining: Joining, before: Cluster): void {
   const changed = [...services, ...before.services].filter(
     (unit) => services.includes(unit) !== before.services.includes(unit),
   );
-  if (!isMoved && changed.length === 0) return;
-  if (manager !== 'pacemaker')
-    refuse(
-      `${isMoved ? 'the mount' : 'services'} cannot be changed while ${name} runs. ${setUpAnew(cluster)}`,
-    );
-  const words = companion(joining, '.crm', resourcesFile(cluster))
-    .toString()
-    .replaceAll('"', '')
-    .split(/\s+/);
+  const isReaddressed = cluster.address !== before.address;
+  if (!isMoved && !isReaddressed && changed.length === 0) return;
+  if (manager === undefined) refuse(`services and an address need a manager. ${setUpAnew(cluster)}`);
+  if (manager === 'reactor' && isMoved)
+    refuse(`the mount cannot be changed while ${name} runs. ${setUpAnew(cluster)}`);
+  // A tiebreaker keeps no files of drbd-reactor.
+  if (manager === 'reactor' && joining.me.disk === undefined) return;
+  const [program, suffix] = manager === 'pacemaker' ? ['Pacemaker', '.crm'] : ['drbd-reactor', '.toml'];
+  const text = companion(joining, suffix, besides(installedFile(name), suffix)).toString();
+  const words = manager === 'pacemaker' ? text.replaceAll('"', '').split(/\s+/) : text.split(/[\s'"]+/);
   const starts = (unit: string): boolean =>
+    words.includes(unit) ||
     [unit, unit.replace(/\.service$/, '')].some((one) => words.includes(`systemd:${one}`));
+  const hasAddress = ({ address }: Cluster): boolean => words.includes(`ip=${address?.split('/')[0]}`);
   const unmet = [
     ...(isMoved && !words.includes(`directory=${mount}`) ? ['mount'] : []),
+    ...(isReaddressed && (cluster.address === undefined ? hasAddress(before) : !hasAddress(cluster))
+      ? ['address']
+      : []),
     ...changed.filter((unit) => starts(unit) !== services.includes(unit)).map((unit) => `service ${unit}`),
   ];
   if (unmet.length > 0)
     refuse(
-      `Pacemaker goes by ${name}.crm, not by the comment '# udrbd: ${unmet[0]}'. Make the same change in the ${name}.crm next to this file.`,
+      `${program} goes by ${name}${suffix}, not by the comment '# udrbd: ${unmet[0]}'. Make the same change in the ${name}${suffix} next to this file.`,
     );
 }
 

@@ -24,6 +24,7 @@ function growCommand(kind: string, device: string, folder: string): CommandLine 
   return kind === 'btrfs' ? ['btrfs', 'filesystem', 'resize', 'max', folder] : undefined;
 }
 
+const LEAST_BTRFS = 256 * 1024 ** 2;
 const CAP_SYS_RESOURCE = 24n;
 
 function mayResizeExt(): boolean {
@@ -40,11 +41,17 @@ function obstacleTo(command: CommandLine | undefined, folder: string): string | 
   return undefined;
 }
 
-export function mountedFileSystem({ me }: Joining, backingDevice: string): MountedFileSystem | undefined {
+export function mountedFileSystem(
+  { me, cluster: { size = Infinity } }: Joining,
+  backingDevice: string,
+): MountedFileSystem | undefined {
   const [mount] = mountsOf(me);
   if (mount === undefined) return undefined;
   const { kind, folder } = mount;
-  const obstacle = obstacleTo(growCommand(kind, deviceOf(me), folder), folder);
+  const obstacle =
+    kind === 'btrfs' && size <= LEAST_BTRFS
+      ? `the btrfs on ${folder} keeps its size: Linux grows none to less than 256 MiB.`
+      : obstacleTo(growCommand(kind, deviceOf(me), folder), folder);
   // The backing disk has the superblock too, and can be read without quorum.
   const bytes = backingDevice === '' ? undefined : extentOn(backingDevice, kind);
   return { kind, folder, obstacle, bytes: bytes ?? Number.MAX_SAFE_INTEGER };

@@ -109,7 +109,7 @@ function checkService({ cluster, members, leavers, primary }: Situation): void {
   const needsQuorum = cluster.nodes.length + leavers.length > 2;
   if (leavers.includes(primary) || (primary.isMoved === true && needsQuorum))
     refuse(
-      `${primary.name} is Primary, and this change takes it away. Move the service to another node first ('crm resource move', 'pcs resource move', or umount there).`,
+      `${primary.name} is Primary, and this change takes it away. Move the service to another node first: udrbd move ${cluster.name} NODE`,
     );
   const isSwitching = members.some(switchesTls);
   const away = isSwitching || members.some(({ changesDisk }) => changesDisk) ? 1 : 0;
@@ -317,7 +317,10 @@ function leaderOf({ cluster, members }: Situation): Node {
   );
 }
 
-function firstUse({ cluster: { mount, manager }, members }: Situation, leader: Node): PlanLines {
+function firstUse(
+  { cluster: { mount, manager, filesystem = 'ext4' }, members }: Situation,
+  leader: Node,
+): PlanLines {
   const isNew = !members.some(({ hasData, becomesSource }) => hasData === true || becomesSource === true);
   // A run that was cut short in its mkfs has left the leader Primary.
   const isUnused =
@@ -327,7 +330,7 @@ function firstUse({ cluster: { mount, manager }, members }: Situation, leader: N
     isNew && 'declare the empty disks UpToDate, without a sync',
     mount !== undefined &&
       (isNew || leader.needsFileSystem === true) &&
-      `make an ext4 file system, with a copy of what is in ${mount}`,
+      `make ${filesystem === 'btrfs' ? 'a' : 'an'} ${filesystem} file system, with a copy of what is in ${mount}`,
     isUnused && manager === undefined && `mount it on ${mount}`,
     ...(leader.ofManager?.texts ?? []),
   ];

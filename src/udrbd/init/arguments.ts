@@ -3,8 +3,9 @@ import net from 'node:net';
 import path from 'node:path';
 import { canonicalHost } from '../../control/contract/host-address';
 import { parseSize } from '../../lab/size-text';
-import { type Manager, type Timeouts } from '../cluster';
-import { PLAIN_FOLDER } from '../join-notes';
+import { kindOfTarget } from '../../status/notify/targets';
+import { type Filesystem, type Manager, type Timeouts } from '../cluster';
+import { isFloatingAddress, PLAIN_FOLDER } from '../join-notes';
 import { SetupError } from '../setup-error';
 
 export interface InitArguments {
@@ -17,6 +18,9 @@ export interface InitArguments {
   readonly option?: readonly string[];
   readonly size?: string | undefined;
   readonly mount?: string | undefined;
+  readonly filesystem?: Filesystem;
+  readonly address?: string;
+  readonly notify?: string | false;
   readonly manager?: Manager;
   readonly timeouts?: Timeouts | undefined;
   readonly minor?: string;
@@ -97,6 +101,19 @@ export function serviceUnit(text: string): string {
   if (!/^\w[\w.@-]*$/.test(text) || /\.(target|socket|timer|mount|path)$/.test(text))
     throw new SetupError(`'${text}' is not the name of a systemd service, such as postgresql@17-main`);
   return text.endsWith('.service') ? text : `${text}.service`;
+}
+
+export function floatingAddress(text: string): string {
+  if (!isFloatingAddress(text))
+    throw new SetupError(`--address: '${text}' is not an IP address, such as 10.0.0.100 or 10.0.0.100/24`);
+  return text.replace(/^[^/]+/, (address) => hostAndAddress(`address=${address}`).address);
+}
+
+export function notifyTarget(text: string): string {
+  if (kindOfTarget(text) !== undefined) return text;
+  throw new SetupError(
+    '--notify takes a mail address (admin@example.com), a webhook (https://...), or a command on one line that begins with its full path',
+  );
 }
 
 export function wholeNumber(option: string, text: string, least: number, most: number): number {

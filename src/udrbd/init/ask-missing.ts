@@ -38,18 +38,12 @@ async function questions(given: InitArguments, ask: Ask): Promise<InitArguments>
     if (disk[0]?.startsWith('/dev/') === false)
       size ??= await ask('Size of that file, such as 10G [it exists]', diskSize, true);
   }
-  mount ??= await ask(
-    `Folder to mount it on${given.manager === undefined ? ' [none]' : ''}`,
-    mountPoint,
-    given.manager === undefined,
-  );
+  mount ??= await ask('Folder to mount it on [none]', mountPoint, true);
   return { ...given, name, node, tiebreaker, disk, size, mount };
 }
 
 export async function askMissing(given: InitArguments): Promise<InitArguments> {
-  const lacksMount = given.manager !== undefined && given.mount === undefined;
-  const isComplete =
-    given.name !== undefined && given.node.length >= 2 && given.disk.length > 0 && !lacksMount;
+  const isComplete = given.name !== undefined && given.node.length >= 2 && given.disk.length > 0;
   if (isComplete || given.from !== undefined || !process.stdin.isTTY) return given;
   const terminal = readline.createInterface({ input: process.stdin, output: process.stderr });
   const answers = terminal[Symbol.asyncIterator]();

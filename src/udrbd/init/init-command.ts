@@ -7,7 +7,16 @@ import { shellWord } from '../../control/program/shell';
 import { errorText } from '../../control/program/system-error';
 import { say } from '../../lab/say';
 import { parseSize } from '../../lab/size-text';
-import { besides, type Cluster, endpoint, listed, MANAGERS, resourceFolder, TIMEOUTS } from '../cluster';
+import {
+  besides,
+  type Cluster,
+  endpoint,
+  FILESYSTEMS,
+  listed,
+  MANAGERS,
+  resourceFolder,
+  TIMEOUTS,
+} from '../cluster';
 import { fileDifferences } from '../file-differences';
 import { asRevision, isHandEdited, isMadeFrom, sealed } from '../file-history';
 import { checkSafe, putFile, readIfThere, withCopies } from '../join/put-file';
@@ -212,7 +221,9 @@ async function init(typed: InitArguments): Promise<void> {
     const content = isChange && from !== '-' ? readIfThere(besides(from, suffix)) : undefined;
     return content && asVersion(content.toString());
   };
-  const ofManager = Object.entries(changedManagerFiles(cluster, formerCompanion, given.timeouts));
+  const ofManager = Object.entries(
+    changedManagerFiles(cluster, formerCompanion, given.timeouts, former?.cluster),
+  );
   const others = {
     ...Object.fromEntries(ofManager.map(([suffix, content]) => [suffix, asVersion(content)])),
     ...(cluster.tls && certificates(cluster, authority)),
@@ -249,7 +260,14 @@ export function initCommand(): Command {
       'join makes the disk as a file of this size, such as 10G, and reserves its space',
     )
     .option('--thin', 'make that file sparse instead: it takes space only as it is written to')
-    .option('--mount <folder>', 'join makes an ext4 file system and mounts it there')
+    .option('--mount <folder>', 'join makes a file system and mounts it there')
+    .addOption(
+      new Option('--filesystem <type>', 'the type of that file system (default: ext4)').choices(FILESYSTEMS),
+    )
+    .option(
+      '--address <address[/prefix]>',
+      'a floating IP address that moves with the Primary; needs a manager',
+    )
     .addOption(
       new Option('--manager <name>', 'the cluster manager that fails over when a node is lost').choices(
         MANAGERS,
@@ -279,6 +297,11 @@ export function initCommand(): Command {
       'turn on a systemd timer for an incremental backup each night, into FOLDER/RESOURCE',
     )
     .option('--no-backup', 'with --from: turn it off')
+    .option(
+      '--notify <target>',
+      'report when a problem begins and ends: to a mail address, a webhook or a command',
+    )
+    .option('--no-notify', 'with --from: turn that off')
     .option('--minor <number>', 'minor number, the N of /dev/drbdN (default: the first free one)')
     .option('--port <number>', 'TCP port (default: the first free one from 7789)')
     .option(

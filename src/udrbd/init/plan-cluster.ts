@@ -9,10 +9,12 @@ import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import {
   diskSize,
+  floatingAddress,
   hostAndAddress,
   hostAndDisk,
   type InitArguments,
   mountPoint,
+  notifyTarget,
   plainFolder,
   resourceName,
   serviceUnit,
@@ -91,6 +93,20 @@ function checkNodes({ nodes }: Cluster): void {
   });
 }
 
+/** Below these sizes mkfs refuses, once the meta-data are taken off. */
+const LEAST_MIB = { ext4: 0, xfs: 304, btrfs: 112 };
+
+function checkUse({ nodes, manager, mount, filesystem = 'ext4', address, size = Infinity }: Cluster): void {
+  if (size < LEAST_MIB[filesystem] * 1024 ** 2)
+    refuse(`${filesystem} needs a --size of ${LEAST_MIB[filesystem]}M or more`);
+  if (filesystem !== 'ext4' && mount === undefined) refuse('--filesystem needs --mount FOLDER');
+  if (address !== undefined && manager === undefined)
+    refuse('--address needs --manager pacemaker or --manager reactor');
+  const owner = nodes.find((node) => node.address === address?.split('/')[0]);
+  if (owner !== undefined)
+    refuse(`--address: ${owner.address} belongs to ${owner.name}. Give one that no machine has`);
+}
+
 function checkLayout(cluster: Cluster): void {
   const { nodes, manager, mount, services, size } = cluster;
   const diskful = diskfulNodes(cluster);
@@ -103,7 +119,7 @@ function checkLayout(cluster: Cluster): void {
     refuse('--thin needs --size: it is for the files that apply makes');
   if (services.length > 0 && manager === undefined)
     refuse('--service needs --manager pacemaker or --manager reactor');
-  if (manager !== undefined && mount === undefined) refuse('--manager needs --mount FOLDER');
+  checkUse(cluster);
   if (manager !== undefined && nodes.length < 3)
     refuse(
       'automatic fail-over needs a third node: two cannot tell a dead peer from a cut link, and both would write. ' +
@@ -148,6 +164,14 @@ function changed(
     size: given.size === undefined ? before.size : diskSize(given.size),
     thin: given.thin ?? before.thin,
     mount: given.mount === undefined ? before.mount : mountPoint(given.mount),
+    filesystem: given.filesystem ?? before.filesystem,
+    address: given.address === undefined ? before.address : floatingAddress(given.address),
+    notify:
+      given.notify === undefined
+        ? before.notify
+        : given.notify === false
+          ? undefined
+          : notifyTarget(given.notify),
     services: [...new Set([...before.services, ...given.service.map(serviceUnit)])],
     manager: given.manager ?? before.manager,
     timeouts: given.timeouts ?? before.timeouts,
@@ -197,13 +221,15 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
     model.nodes
       .filter(({ disk }) => (disk !== undefined) === hasDisk)
       .map(({ name, address }) => `${name}=${address}`);
-  const manager = given.manager ?? (given.mount === undefined ? undefined : model.manager);
+  const isServed = given.mount !== undefined || given.address !== undefined || given.service.length > 0;
+  const manager = given.manager ?? (isServed ? model.manager : undefined);
   if (given.remove.length > 0) refuse(`--remove changes ${model.name}: leave out the name ${given.name}`);
   return {
     ...given,
     ...(manager !== undefined && { manager }),
     ...(given.scrub === undefined && model.scrub === false && { scrub: false }),
     ...(given.backup === undefined && typeof model.backup === 'string' && { backup: model.backup }),
+    ...(given.notify === undefined && model.notify !== undefined && { notify: model.notify }),
     timeouts: given.timeouts ?? model.timeouts,
     node: [...texts(true), ...given.node],
     tiebreaker: [...texts(false), ...given.tiebreaker],
@@ -214,7 +240,7 @@ export function onSameNodes(given: InitArguments, model: Cluster): InitArguments
 export function changedCluster(given: InitArguments, before: Cluster, folder = '/etc/drbd.d'): Cluster {
   if (given.newCertificates === true && before.tls === undefined)
     refuse(`${before.name} has no certificates; --tls makes them`);
-  for (const option of ['minor', 'port', 'mount', 'manager', 'service'] as const)
+  for (const option of ['minor', 'port', 'mount', 'manager', 'filesystem'] as const)
     if (String(given[option] ?? '') !== '')
       refuse(`--${option} cannot be changed while ${before.name} runs. ${setUpAnew(before)}`);
   const tls = before.tls ?? (given.tls === true ? tlsFiles(folder, before.name) : undefined);

@@ -1,9 +1,9 @@
 /** The timer of `udrbd init --backup`. It runs on each node with a disk, and one of them takes the backup (backup/chain/nightly.ts). */
 import fs from 'node:fs';
 import path from 'node:path';
-import { forgetBackups } from '../../control/channel/backup-records';
+import { areBackupsExpected, expectBackups, forgetBackups } from '../../control/channel/backup-records';
 import { runDirectoryPath } from '../../control/channel/run-directory';
-import { backupTimer } from '../systemd-names';
+import { backupTimer } from '../../health/systemd-names';
 import { type Action, actionIf } from './action';
 import { hasUnits, type Joining } from './joining';
 import { ask, enableAndStart, isActive, isEnabled, run } from './programs';
@@ -28,7 +28,22 @@ export function disableBackupTimer(resource: string): void {
   if (fs.existsSync(folder) && fs.readdirSync(folder).length === 0) fs.rmdirSync(folder);
 }
 
-export function backupActions({ cluster: { name, backup }, me }: Joining): Action[] {
+/** Also without systemd: the user's own job is then expected to take them. */
+export function backupActions(joining: Joining): Action[] {
+  const { name, backup } = joining.cluster;
+  const directory = runDirectoryPath(process.env);
+  const isWanted = typeof backup === 'string' && joining.me.disk !== undefined;
+  const isExpected = areBackupsExpected(directory, name);
+  return [
+    ...timerActions(joining),
+    ...actionIf(isWanted && !isExpected, 'expect a backup each night', () => expectBackups(directory, name)),
+    ...actionIf(backup === false && isExpected, 'expect no more backups', () =>
+      forgetBackups(directory, name),
+    ),
+  ];
+}
+
+function timerActions({ cluster: { name, backup }, me }: Joining): Action[] {
   if (backup === undefined || !hasBackupUnits()) return [];
   const [timer, file] = [backupTimer(name), folderFile(name)];
   if (backup === false || me.disk === undefined)

@@ -1,5 +1,7 @@
 /** The file system on a resource that has never been used. */
 import fs from 'node:fs';
+import path from 'node:path';
+import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
 import { besides, type Cluster } from '../cluster';
 import { installedFile } from '../read-cluster';
@@ -13,7 +15,7 @@ import { type ResourceState } from './resource-state';
 import { emptyStamp } from './stamps';
 
 /** It begins as a copy of what its mount point had. */
-function makeFileSystem({ name, thin }: Cluster, device: string, folder: string): void {
+function makeExt4({ name, thin }: Cluster, device: string, folder: string): void {
   const { uid, gid } = fs.statSync(folder);
   const { files, mode } = formerFolder(name, folder);
   const owner = uid + gid === 0 ? '' : `,root_owner=${uid}:${gid}`;
@@ -31,6 +33,30 @@ function makeFileSystem({ name, thin }: Cluster, device: string, folder: string)
     );
 }
 
+/** Neither mkfs can copy files with their owners on all systems, so the new file system is mounted for a moment. */
+function fill({ name }: Cluster, device: string, folder: string): void {
+  const { uid, gid } = fs.statSync(folder);
+  const { files, mode } = formerFolder(name, folder);
+  const script = 'mount "$1" "$2" && cp -a "$3/." "$2" && chown "$4" "$2" && chmod "$5" "$2" && umount "$2"';
+  const place = path.join(runDirectoryPath(process.env), `fill-${name}`);
+  fs.mkdirSync(place, { recursive: true });
+  // In a namespace of its own, so that the mount ends with the command, however that ends.
+  run(
+    'unshare',
+    '--mount',
+    'sh',
+    '-c',
+    script,
+    'sh',
+    device,
+    place,
+    files,
+    `${uid}:${gid}`,
+    mode.toString(8),
+  );
+  fs.rmdirSync(place);
+}
+
 /** This disk was empty when it joined, is UpToDate, and shows no sign of use. */
 export function isUnused({ cluster, me }: Joining, { disk, historyUuids, bytes }: ResourceState): boolean {
   if (me.disk === undefined || disk !== DiskState.UpToDate) return false;
@@ -40,7 +66,13 @@ export function isUnused({ cluster, me }: Joining, { disk, historyUuids, bytes }
 /** While this file exists, what is on the disk without a signature is left from our own mkfs, which writes that last. */
 const begunMark = (name: string): string => besides(installedFile(name), '.mkfs-begun');
 
+/** While this file exists, our own file system lacks files of the mount point. Nobody has been told to use it. */
+const copyMark = (name: string): string => besides(installedFile(name), '.copy-begun');
+
 export const needsFileSystem = (joining: Joining, state: ResourceState): boolean =>
+  fs.existsSync(copyMark(joining.cluster.name)) || lacksFileSystem(joining, state);
+
+const lacksFileSystem = (joining: Joining, state: ResourceState): boolean =>
   isUnused(joining, state) ||
   (fs.existsSync(begunMark(joining.cluster.name)) && contentsOf(joining.me.disk ?? '')?.kinds.length === 0);
 
@@ -50,12 +82,11 @@ export async function makeFileSystemIfNone(
   state: ResourceState,
 ): Promise<void> {
   const {
-    cluster: { name },
+    cluster: { name, filesystem = 'ext4' },
     me,
   } = joining;
   const [device, begun] = [deviceOf(me), begunMark(name)];
-  const hasNone = (): boolean => needsFileSystem(joining, state);
-  if (hasNone()) {
+  if (needsFileSystem(joining, state)) {
     if (!fs.existsSync(device))
       throw new SetupError(
         `there is no ${device}: block devices need root, FUSE and loop devices; drbdd.log says which is missing`,
@@ -63,10 +94,16 @@ export async function makeFileSystemIfNone(
     await insist('drbdadm', 'primary', name);
     try {
       // Only now can nobody else write.
-      if (hasNone()) {
+      if (lacksFileSystem(joining, state)) {
         writeMark(begun);
-        makeFileSystem(joining.cluster, device, folder);
+        if (filesystem === 'ext4') makeExt4(joining.cluster, device, folder);
+        else {
+          writeMark(copyMark(name));
+          run(`mkfs.${filesystem}`, '-q', '-f', '-K', device);
+        }
       }
+      if (fs.existsSync(copyMark(name))) fill(joining.cluster, device, folder);
+      fs.rmSync(copyMark(name), { force: true });
     } finally {
       await insist('drbdadm', 'secondary', name);
     }

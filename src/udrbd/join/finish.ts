@@ -3,7 +3,6 @@ import { DiskState } from '../../control/contract/states';
 import { managementOf } from '../../control/pacemaker/cib';
 import { listed } from '../cluster';
 import { SetupError } from '../setup-error';
-import { hasCrmsh } from './change-cib';
 import { type Absence } from './check-peers';
 import { isUnused } from './file-system';
 import {
@@ -64,7 +63,7 @@ export async function goOn(joining: Joining, state: ResourceState, wasUnused: bo
       'no disk is UpToDate, and not all are known to be empty. Join again with --data-on HOST on the node whose data you want to keep; ' +
         `if that node has been in use, see 'drbdadm why ${cluster.name}' there.`,
     );
-  const isLeft = me === leader && (!state.hasGoodData || cluster.mount !== undefined);
+  const isLeft = me === leader && (!state.hasGoodData || (cluster.mount ?? cluster.manager) !== undefined);
   if (isLeft) beginUseInBackground(joining);
   return isLeft;
 }
@@ -80,10 +79,9 @@ function whatIsNext(joining: Joining, state: ResourceState): string {
   const cib = manager === 'pacemaker' ? readCib() : undefined;
   const hold = cib && managementOf(cib, name, me.name)?.servicesStopped;
   if (hold !== undefined) return `${hold.reason}, which stays so.`;
-  if (manager === 'pacemaker')
-    return `Pacemaker mounts ${name} on ${mount} of one node; '${hasCrmsh() ? 'crm' : 'pcs'} status' shows which.`;
-  if (manager === 'reactor')
-    return `drbd-reactor mounts ${name} on ${mount} of one node; 'drbdadm status' shows which.`;
+  const use = mount === undefined ? `promotes ${name} on` : `mounts ${name} on ${mount} of`;
+  if (manager !== undefined)
+    return `${manager === 'pacemaker' ? 'Pacemaker' : 'drbd-reactor'} ${use} one node; 'udrbd status' shows which.`;
   if (!mayWrite(joining, state))
     return state.usesQuorum
       ? `${name} can be used when more disks are connected and UpToDate.`

@@ -9,6 +9,7 @@ import { lockNow } from '../../control/channel/file-lock';
 import { runDirectoryPath } from '../../control/channel/run-directory';
 import { DiskState } from '../../control/contract/states';
 import { startDetached } from '../../control/program/run-to-end';
+import { mountOptions } from '../../health/duties';
 import { programDirectory } from '../../lab/lab-host';
 import { say } from '../../lab/say';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -68,12 +69,12 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
     throw new SetupError(
       `${name} ${state === undefined ? 'was taken down' : `cannot be used; 'drbdadm why ${name}' says why`}`,
     );
-  if (mount === undefined) return;
-  for (const action of mountPointActions(cluster)) action.run();
+  if (mount !== undefined) for (const action of mountPointActions(cluster)) action.run();
   const isInUse = manager === undefined && hasPrimary(state) && !state.isPrimary;
-  if (!isInUse && !isMountedHere(joining)) {
+  if (mount !== undefined && !isInUse && !isMountedHere(joining)) {
     await makeFileSystemIfNone(joining, mount, state);
-    if (manager === undefined) run('mount', '-o', '_netdev', deviceOf(me), mount);
+    if (manager === undefined)
+      run('mount', '-o', mountOptions(cluster.filesystem, cluster.thin), deviceOf(me), mount);
   }
   if (manager === 'pacemaker') await loadResources(joining, patience);
   if (manager === 'reactor') for (const action of startReactor(joining)) action.run();

@@ -36,7 +36,7 @@ export function crmStatements(resources: string): ReadonlyMap<string, string> {
 export function withFileSystemType(resources: string, [kind, another]: readonly string[]): string {
   return kind === undefined || another !== undefined
     ? resources
-    : resources.replace(/^( +fstype=)ext4 /m, `$1${kind} `);
+    : resources.replace(/^( +fstype=)(?:ext4|xfs|btrfs) /m, `$1${kind} `);
 }
 
 interface Sources {
@@ -71,7 +71,12 @@ function lostBy(statement: string, object: CibElement | undefined): string[] {
         .filter((pair) => !operations.some((text) => text.startsWith(`${name} `) && has(text, pair)))
         .map((pair) => `${name} ${pair}`),
     );
-  return [...values, ...ofOperations];
+  const members = (object?.children ?? []).filter(({ tag }) => tag === 'primitive').map(idOf);
+  return [
+    ...values,
+    ...ofOperations,
+    ...members.filter((id) => !has(head, id)).map((id) => `the member ${id}`),
+  ];
 }
 
 export function whatToLoad(cluster: Cluster, { wanted, applied, cib }: Sources): Loading {

@@ -5,7 +5,7 @@ import { besides, type Cluster } from '../cluster';
 import { saysTheSame } from '../manager-history';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { mountUnit } from '../systemd-names';
+import { mountUnit } from '../../health/systemd-names';
 import { type Action, actionIf } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
@@ -42,14 +42,12 @@ export function startReactor(joining: Joining): Action[] {
   });
 }
 
-export function planReactor(joining: Joining): Action[] {
-  const { cluster, me, leader } = joining;
-  const [unit, file] = [mountUnitFile(cluster), promoterFile(cluster)];
-  const [keptMount, keptPromoter] = [kept(cluster, '.mount'), kept(cluster, '.toml')];
-  checkReactorVersion(ask('drbd-reactor', '--version'));
+function mountUnitActions(joining: Joining): Action[] {
+  const { cluster } = joining;
+  if (cluster.mount === undefined) return [];
+  const [unit, keptMount] = [mountUnitFile(cluster), kept(cluster, '.mount')];
   // Earlier releases kept no copy of the unit.
   const mount = companion(joining, '.mount', fs.existsSync(keptMount) ? keptMount : unit);
-  const promoter = companion(joining, '.toml', keptPromoter);
   const isUnitNew = !fs.existsSync(unit) || hasChanged(keptMount, mount);
   return [
     ...actionIf(isUnitNew, `write ${unit}`, () => {
@@ -57,6 +55,16 @@ export function planReactor(joining: Joining): Action[] {
       run('systemctl', 'daemon-reload');
     }),
     ...keeping(joining, keptMount, mount),
+  ];
+}
+
+export function planReactor(joining: Joining): Action[] {
+  const { cluster, me, leader } = joining;
+  const [file, keptPromoter] = [promoterFile(cluster), kept(cluster, '.toml')];
+  checkReactorVersion(ask('drbd-reactor', '--version'));
+  const promoter = companion(joining, '.toml', keptPromoter);
+  return [
+    ...mountUnitActions(joining),
     ...actionIf(
       fs.existsSync(file) && hasChanged(keptPromoter, promoter),
       `replace ${file}, and reload drbd-reactor`,

@@ -1,16 +1,18 @@
 /** Who brings the resource up after a boot, and who mounts it: systemd's units, drbd-reactor or Pacemaker. */
 import fs from 'node:fs';
 import { say } from '../../lab/say';
+import { kindOfTarget } from '../../status/notify/targets';
 import { type Cluster, listed, type Manager } from '../cluster';
 import { blockDeviceAt } from '../../system/device-files';
 import { blockDeviceUnder } from '../../control/program/file-system-of';
 import { SetupError } from '../setup-error';
-import { resourceTarget, scrubTimer } from '../systemd-names';
+import { resourceTarget, scrubTimer } from '../../health/systemd-names';
 import { type Action, actionIf } from './action';
 import { backupActions, hasBackupUnits } from './backup-timer';
 import { missingAgent } from './drbd-agent';
 import { deviceOf, hasUnits, type Joining } from './joining';
 import { mountPointActions } from './mount-point';
+import { hasNotifyUnits, notifyActions } from './notify-timer';
 import { planPacemaker, type Stage } from './pacemaker';
 import { ask, enableAndStart, isActive, isEnabled, isInstalled, run } from './programs';
 import { planReactor } from './reactor';
@@ -26,6 +28,8 @@ const NEEDED: Readonly<Record<Manager, Readonly<Record<string, string>>>> = {
   reactor: { 'drbd-reactor': 'drbd-reactor' },
 };
 
+const FILESYSTEM_PACKAGES = { ext4: 'e2fsprogs', xfs: 'xfsprogs', btrfs: 'btrfs-progs' };
+
 const hasUnit = (unit: string): boolean => ask('systemctl', 'cat', unit) !== undefined;
 
 export function isMountedHere({ cluster: { mount }, me }: Joining): boolean {
@@ -35,7 +39,7 @@ export function isMountedHere({ cluster: { mount }, me }: Joining): boolean {
 
 function checkNeeds(joining: Joining): void {
   const { cluster, me, leader } = joining;
-  const { manager, mount, services } = cluster;
+  const { manager, mount, services, filesystem = 'ext4' } = cluster;
   if (mount !== undefined && (manager === undefined ? me === leader : me.disk !== undefined)) {
     if (process.geteuid?.() !== 0) throw new SetupError(`mounting ${mount} needs root`);
     if (ask('mountpoint', '-q', mount) !== undefined && !isMountedHere(joining))
@@ -46,7 +50,10 @@ function checkNeeds(joining: Joining): void {
       `fail-over by ${manager} needs root and systemd, and no UDRBD_ variable in the environment`,
     );
   const programs = {
-    ...(mount !== undefined && me === leader && { 'mkfs.ext4': 'e2fsprogs' }),
+    ...(mount !== undefined && me === leader && { [`mkfs.${filesystem}`]: FILESYSTEM_PACKAGES[filesystem] }),
+    ...(kindOfTarget(cluster.notify ?? '') === 'mail' && { sendmail: 'a mail server or msmtp-mta' }),
+    ...(cluster.address !== undefined &&
+      me.disk !== undefined && { '/usr/lib/ocf/resource.d/heartbeat/IPaddr2': 'resource-agents' }),
     ...(typeof cluster.backup === 'string' && me.disk !== undefined && { 'qemu-nbd': 'qemu-utils' }),
     ...(manager !== undefined && NEEDED[manager]),
   };
@@ -57,6 +64,9 @@ function checkNeeds(joining: Joining): void {
   const units = [
     ...(me.disk === undefined ? [] : services),
     ...(manager === 'reactor' ? ['drbd-promote@.service'] : []),
+    ...(manager === 'reactor' && cluster.address !== undefined && me.disk !== undefined
+      ? ['ocf.rs@.service']
+      : []),
   ];
   const absent = units.filter((unit) => !hasUnit(unit));
   if (absent.length > 0)
@@ -68,7 +78,12 @@ function checkNeeds(joining: Joining): void {
 const canUse = (unit: string): boolean => hasUnits() && hasUnit(unit);
 const isOn = (unit: string): boolean => isEnabled(unit) && isActive(unit);
 
-export function missingUnitNotes({ name, manager, scrub, backup }: Cluster): void {
+export function missingUnitNotes({ name, manager, scrub, backup, notify }: Cluster): void {
+  if (notify !== undefined && !hasNotifyUnits())
+    say(
+      1,
+      "# no systemd timer reports problems: run 'udrbd notify' each minute on every node; or see 'udrbd install-units'",
+    );
   if (manager !== 'pacemaker' && !canUse('drbd@.target'))
     say(
       1,
@@ -106,17 +121,18 @@ function scrubActions({ name, scrub }: Cluster): Action[] {
   );
 }
 
-/** The manager starts them from now on. Where the file system is mounted, it has done so. */
-function handOver(joining: Joining): Action[] {
+/** The manager starts them from now on. Where the resource is in use, it has done so. */
+function handOver(joining: Joining, isPrimary: boolean): Action[] {
   const { mount, services } = joining.cluster;
-  const taken = isMountedHere(joining) ? [] : services.filter((unit) => isActive(unit) || isEnabled(unit));
+  const isInUse = mount === undefined ? isPrimary : isMountedHere(joining);
+  const taken = services.filter((unit) => (!isInUse && isActive(unit)) || isEnabled(unit));
   return [
     ...(mount === undefined
       ? []
       : actionIf(!fs.existsSync(mount), `make the folder ${mount}`, () => run('mkdir', '-p', mount))),
     ...taken.map((unit) => ({
-      text: `stop and disable ${unit}, for the manager to start`,
-      run: () => run('systemctl', 'disable', '--now', unit),
+      text: `${isInUse ? '' : 'stop and '}disable ${unit}, for the manager to start`,
+      run: () => run('systemctl', 'disable', ...(isInUse ? [] : ['--now']), unit),
     })),
   ];
 }
@@ -128,7 +144,10 @@ function protectMountPoint({ cluster, me, leader, isByHand }: Joining, { isStart
 }
 
 /** What is to be done once the resource is up. */
-export function planServices(joining: Joining, stage: Stage & { isMoved: boolean }): Action[] {
+export function planServices(
+  joining: Joining,
+  stage: Stage & { isMoved: boolean; isPrimary: boolean },
+): Action[] {
   const { cluster, me } = joining;
   const { name, manager } = cluster;
   checkNeeds(joining);
@@ -137,8 +156,9 @@ export function planServices(joining: Joining, stage: Stage & { isMoved: boolean
     ...(manager === 'pacemaker' ? [] : enabling('drbd@.target', resourceTarget(name))),
     ...scrubActions(cluster),
     ...backupActions(joining),
+    ...notifyActions(cluster),
     // A tiebreaker runs no services; Pacemaker needs its vote as well.
-    ...(me.disk === undefined ? [] : handOver(joining)),
+    ...(me.disk === undefined ? [] : handOver(joining, stage.isPrimary)),
     ...protectMountPoint(joining, stage),
     ...(manager === 'pacemaker' ? planPacemaker(joining, stage) : []),
     ...(manager === 'reactor' && me.disk !== undefined ? planReactor(joining) : []),

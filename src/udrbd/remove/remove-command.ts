@@ -16,7 +16,7 @@ import { withClusterLock } from '../apply/cluster-lock';
 import { type NodeStep, type Request, type Survey } from '../apply/node-messages';
 import { askNode, tellNode } from '../apply/reach-node';
 import { listed } from '../cluster';
-import { fileOrInstalled, readCluster, thisNodeName } from '../read-cluster';
+import { type ParsedFile, readEach, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
 import { findHere, findNodes } from './find-nodes';
 
@@ -117,9 +117,8 @@ async function removeFrom(
   if (left.length > 0) say(1, `Left out: ${listed(left)}. There, run 'udrbd remove --here ${name}'.`);
 }
 
-async function remove(given: string, options: RemoveOptions): Promise<void> {
+async function remove(given: string, file: ParsedFile, options: RemoveOptions): Promise<void> {
   const { deleteData = false, here = false, without = [] } = options;
-  const file = readCluster(fileOrInstalled(given));
   const flags = [
     ...(deleteData ? ['--delete-data'] : []),
     ...(here ? ['--here'] : []),
@@ -136,8 +135,10 @@ async function remove(given: string, options: RemoveOptions): Promise<void> {
 export function removeCommand(): Command {
   const command = new Command('remove')
     .description("undo on all nodes what 'apply' or 'join' has made, over ssh; the data are kept")
-    .argument('<resource>', 'the name of a resource that is installed here, or its file')
+    .argument('<resource...>', 'names of resources that are installed here, or their files')
     .option('--delete-data', 'also delete disk files, and wipe the signatures of block devices')
     .option('--here', 'on this node only');
-  return withPlanOptions(command).action(remove);
+  return withPlanOptions(command).action(async (all: readonly string[], options: RemoveOptions) => {
+    for (const { given, read } of readEach(all)) await remove(given, read, options);
+  });
 }

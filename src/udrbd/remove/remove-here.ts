@@ -18,6 +18,7 @@ import { includeLine } from '../join/install-resource';
 import { deviceOf, hasUnits, mountsOf } from '../join/joining';
 import { APPLIED } from '../join/kept-files';
 import { releaseMountPoint } from '../join/mount-point';
+import { notifyActions } from '../join/notify-timer';
 import { membership, stopOwnCluster } from '../join/pacemaker';
 import { isSameDisk } from '../join/plan-disk';
 import { wipeData, wipeMetaData } from '../join/prepare-disk';
@@ -30,7 +31,7 @@ import { disableScrubTimer } from '../join/services';
 import { UNFINISHED } from '../join/set-up';
 import { type ClusterFile, installedFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { resourceTarget } from '../systemd-names';
+import { resourceTarget } from '../../health/systemd-names';
 import {
   deleteResources,
   describeDeletion,
@@ -213,7 +214,7 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
       besides(file, suffix),
       besides(file, suffix + APPLIED),
     ]),
-    ...['.mkfs-begun', UNFINISHED].map((suffix) => besides(file, suffix)),
+    ...['.mkfs-begun', '.copy-begun', UNFINISHED].map((suffix) => besides(file, suffix)),
     ...(me === undefined ? [] : [lastKnownDiskFile(runDirectoryPath(process.env), me.minor)]),
     backgroundLog(name),
     ...encryptedPeerPaths(votesFolderOf(process.env), name),
@@ -239,6 +240,7 @@ export function removeHere(wanted: Cluster, deleteData: boolean, isAlone = false
   dismantleCluster(cluster, isAlone || !isNamedIn(wanted));
   disableScrubTimer(cluster.name);
   disableBackupTimer(cluster.name);
+  for (const action of notifyActions({ name: cluster.name })) action.run();
   const unit = resourceTarget(cluster.name);
   if (hasUnits() && ask('systemctl', 'is-enabled', unit) === 'enabled') run('systemctl', 'disable', unit);
   if (hasUnits() && ask('systemctl', 'is-active', unit) !== undefined)

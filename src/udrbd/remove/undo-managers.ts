@@ -21,16 +21,18 @@ import { removeFiles } from '../join/put-file';
 import { mountUnitFile, promoterFile } from '../join/reactor';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../setup-error';
-import { resourceTarget } from '../systemd-names';
+import { servicesTarget } from '../../health/systemd-names';
 
 const CIB_FOLDER = '/var/lib/pacemaker/cib';
 
 export function stopPromoter(cluster: Cluster): void {
-  if (cluster.manager !== 'reactor' || !fs.existsSync(mountUnitFile(cluster))) return;
+  const last =
+    cluster.mount === undefined ? besides(installedFile(cluster.name), '.toml') : mountUnitFile(cluster);
+  if (cluster.manager !== 'reactor' || !fs.existsSync(last)) return;
   removeFiles(promoterFile(cluster));
   run('systemctl', 'try-reload-or-restart', 'drbd-reactor');
-  run('systemctl', 'stop', resourceTarget(cluster.name).replace('drbd@', 'drbd-services@'));
-  removeFiles(mountUnitFile(cluster));
+  run('systemctl', 'stop', servicesTarget(cluster.name));
+  if (cluster.mount !== undefined) removeFiles(mountUnitFile(cluster));
   run('systemctl', 'daemon-reload');
 }
 

@@ -6,8 +6,9 @@ import { ConnectionState } from '../../contract/states';
 import { drbdadm } from '../commands';
 import { diagnoseHost } from '../diagnose';
 import { lowSpace, makeRoomStep } from '../disk-space';
-import { listed, Weight } from '../finding';
+import { type Finding, listed, Weight } from '../finding';
 import { caseOf, type HostState, isStandby, type SilentHost } from '../host-state';
+import { nextStartFindings } from '../next-start';
 import { applyStep } from '../not-connected';
 import { candidates, chooseKeeper } from './choose-keeper';
 import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluster-view';
@@ -191,8 +192,11 @@ export function planCluster(
   const isHere = ({ host }: { readonly host: string }): boolean => !wishes.gone.includes(host);
   const view = new ClusterView(name, hosts.filter(isHere));
   const missing = silent.filter(isHere);
+  // What only keeps a host from starting again is no matter of the data.
+  const problemsOf = (findings: readonly Finding[]): number =>
+    findings.filter(({ weight }) => weight > Weight.Note).length;
   const isWell = view.hosts.every(
-    (host) => !isStandby(host) && diagnoseHost(host).every(({ weight }) => weight === Weight.Note),
+    (host) => !isStandby(host) && problemsOf(diagnoseHost(host)) === problemsOf(nextStartFindings(host)),
   );
   const unknown = unknownNotes(view, missing);
   if (isWell && !view.hasDiverged) return { notes: unknown, steps: [] };

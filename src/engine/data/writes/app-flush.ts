@@ -38,6 +38,7 @@ export function lookAtFlushes({ io }: Resource): void {
 export class AppFlush implements WaitingFlush, Task {
   /** Position in the write stream: the writes completed before this flush lie before it. It waits for resent ones like any request. */
   private readonly askedAt = this.device.io.completedUpTo;
+  private readonly began = this.device.resource.time;
   private local: LocalFlush | undefined;
   private isCompleted = false;
   private error: ErrnoCode = 0;
@@ -71,6 +72,7 @@ export class AppFlush implements WaitingFlush, Task {
   /** Runs as a task, and reports the result to the application. */
   run(): void {
     if (this.error !== 0) noteFlushFailed(this.device, this.opener);
+    else this.device.io.latency.flush.add(this.device.resource.time - this.began, 0);
     this.waiter.onIoDone(this.error);
   }
 

@@ -9,3 +9,6 @@ export const resourceTarget = (resource: string): string => `drbd@${escaped(reso
 export const scrubTimer = (resource: string): string => `drbd-scrub@${escaped(resource)}.timer`;
 export const backupTimer = (resource: string): string => `drbd-backup@${escaped(resource)}.timer`;
 export const mountUnit = (folder: string): string => `${escaped(folder.slice(1))}.mount`;
+/** What drbd-reactor starts. While it is masked, drbd-reactor cannot promote the node. */
+export const servicesTarget = (resource: string): string => `drbd-services@${escaped(resource)}.target`;
+export const NOTIFY_TIMER = 'udrbd-notify.timer';

@@ -1,0 +1,70 @@
+import { DiskState } from '../../src/control/contract/states';
+import { planDrain, planSpread, whyNeeded, whyNotTo } from '../../src/placement/choose-nodes';
+import { type Sample, sampleAnswers, silence } from '../status/sample-cluster';
+
+const allOnOne = (count: number): Sample[] =>
+  Array.from({ length: count }, (_, index) => sampleAnswers(`r${index}`));
+
+function withTiebreaker(): Sample {
+  const answers = sampleAnswers();
+  for (const { configured } of answers.hosts)
+    configured.hosts = configured.hosts.map((node: Sample) => ({ ...node, isDiskless: node.name === 'n3' }));
+  for (const volume of answers.hosts[2].configured.volumes) volume.hasDisk = false;
+  for (const { info } of answers.hosts[2].resource.devices)
+    Object.assign(info, { disk: DiskState.Diskless, intentionalDiskless: true });
+  return answers;
+}
+
+test('a drain shares the resources among the other nodes', () => {
+  const { moves, obstacles } = planDrain(
+    [...allOnOne(4), sampleAnswers('a', 1), sampleAnswers('b', 1)],
+    'n1',
+  );
+  expect([obstacles, moves.map(({ to }) => to)]).toEqual([[], ['n3', 'n3', 'n2', 'n3']]);
+});
+
+test('spread makes the numbers even with the fewest moves', () => {
+  expect(
+    planSpread(allOnOne(10))
+      .map(({ to }) => to)
+      .sort(),
+  ).toEqual(['n2', 'n2', 'n2', 'n3', 'n3', 'n3']);
+  expect(planSpread(allOnOne(1))).toEqual([]);
+});
+
+test.each<[string, (answers: Sample) => unknown, RegExp]>([
+  ['is lost', (answers) => silence(answers, 'n3'), /no quorum: 1 of 3/],
+  ['is drained', (answers) => (answers.hosts[2].duties.isDrained = true), /no quorum/],
+  [
+    'is resyncing',
+    (answers) => (answers.hosts[2].resource.devices[1].info.disk = DiskState.Inconsistent),
+    /no quorum/,
+  ],
+  [
+    'is needed for redundancy',
+    (answers) => (answers.hosts[0].resource.options['quorum-minimum-redundancy'] = 3),
+    /wants 3/,
+  ],
+])('a node cannot be spared while another %s', (_, change, reason) => {
+  const answers = sampleAnswers();
+  change(answers);
+  for (const node of ['n1', 'n2']) expect(whyNeeded(answers, node)).toMatch(reason);
+});
+
+test('with a tiebreaker, any one node can be spared, but no second one', () => {
+  const answers = withTiebreaker();
+  expect(['n1', 'n2', 'n3'].map((node) => whyNeeded(answers, node))).toEqual([
+    undefined,
+    undefined,
+    undefined,
+  ]);
+  expect(whyNotTo(answers, 'n3')).toBe('n3 has no disk');
+  silence(answers, 'n3');
+  expect(whyNeeded(answers, 'n2')).toMatch(/no quorum/);
+});
+
+test('nothing moves away from a Primary that does not answer', () => {
+  const answers = sampleAnswers();
+  silence(answers, 'n1');
+  expect(whyNotTo(answers, 'n2')).toBe('n1 is Primary, and does not answer');
+});

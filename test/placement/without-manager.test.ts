@@ -1,0 +1,59 @@
+/** `status`, `move` and `drain` on real daemons, with a file system that `init --mount` has made. */
+import fs from 'node:fs';
+import { testWith } from '../e2e/device-lab';
+import { Running } from '../running';
+import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { until } from '../until';
+
+testWith('moves', ['mkfs.btrfs'])('a btrfs moves, unless a process holds it; a node is drained', async () => {
+  const machines = await machinesWithSsh();
+  machines.settings = { UDRBD_BLOCK_DEVICES: 'yes' };
+  const srv = machines.file('srv');
+  const udrbd = (line: string) => machines.on('a', 'env', ...typed(line));
+  const must = (line: string) => machines.must('a', 'env', ...typed(line));
+  const primaries = async () => JSON.parse(await must('status --json')).resources[0].primaries;
+  let holder: Running | undefined;
+  try {
+    for (const folder of ['dev-a', 'dev-b', 'srv']) fs.mkdirSync(machines.file(folder));
+    fs.writeFileSync(`${srv}/file`, 'from before');
+    await machines.init(
+      'ab',
+      '--size=128M',
+      '--thin',
+      '--timeouts=long',
+      `--mount=${srv}`,
+      '--filesystem=btrfs',
+    );
+    await must('apply --yes r0.res');
+    await until('healthy', async () => (await udrbd('status --check')).status === 0);
+
+    holder = new Running(['sleep', '300'], { cwd: srv });
+    expect(await udrbd('move r0 b')).toMatchObject({
+      status: 1,
+      output: expect.stringMatching(new RegExp(`On a, sleep \\(pid ${holder.child.pid}.*\\) uses ${srv}\\.`)),
+    });
+    holder.child.kill();
+    await holder.status;
+
+    expect(await must('drain a')).toContain('a is drained, and can be switched off safely');
+    expect([await primaries(), fs.readFileSync(`${srv}/file`, 'utf8')]).toEqual([['b'], 'from before']);
+    expect(await udrbd('drain b')).toMatchObject({
+      status: 1,
+      output: expect.stringContaining('no other node has an UpToDate disk'),
+    });
+    await must('undrain a');
+
+    await machines.must('b', 'umount', srv);
+    expect(await udrbd('status --check')).toMatchObject({
+      status: 1,
+      output: expect.stringContaining('CRITICAL r0: not mounted'),
+    });
+    await must('move r0 a');
+    expect(await primaries()).toEqual(['a']);
+  } finally {
+    holder?.child.kill();
+    await machines.on('a', 'sh', '-c', 'umount -l "$0"; chattr -i "$0"', srv);
+    for (const host of 'ab') await machines.on(host, 'drbdsetup', 'down', 'r0');
+    await machines.destroy();
+  }
+});
