@@ -74,7 +74,7 @@ export class Host implements HostState {
     return device && new VolumeCopies(device, this.exported(device));
   }
   reportPeerFault(fault: PeerFault): void {
-    logLine(fault.on, fault.level, fault.text);
+    logLine(fault.on, fault.level, fault.text, fault.event);
     const connection = fault.on instanceof PeerDevice ? fault.on.connection : fault.on;
     if (connection instanceof Connection) noteRefusal(connection, { kind: 'peer-fault', text: fault.text });
     this.settings.onPeerFault?.(fault);

@@ -8,6 +8,7 @@
  * - A callback is an object with a method, so that the data path can pass its own request objects and allocates nothing.
  */
 
+import { type LoggedEvent } from '../control/contract/logged-events';
 import { type SocketAddress } from '../control/contract/snapshot';
 import { type Membership } from '../control/contract/membership';
 import { type DiskLabel } from '../metadata/disk-label';
@@ -304,7 +305,7 @@ export interface Helpers {
 export type LogLevel = 'alert' | 'error' | 'warning' | 'notice' | 'info' | 'debug';
 export interface Log {
   /** `line` is complete with its prefix (engine.md 15.1), without a newline. */
-  write(level: LogLevel, line: string): void;
+  write(level: LogLevel, line: string, event?: LoggedEvent): void;
 }
 
 /** Memory that survives a crash of the daemon, but not of its machine. */

@@ -1,4 +1,5 @@
 /** A simulated host as an administrator meets it: a configuration, commands, a program that writes, and what `why` would collect. */
+import { eventInText } from '../../src/drbdadm/report/event-in-text';
 import { Journal } from '../../src/control/channel/journal';
 import { isSuccess } from '../../src/control/contract/codes';
 import { type ControlReply, type ControlRequest } from '../../src/control/contract/requests';
@@ -96,9 +97,13 @@ export class SimulatedNode extends Node {
 
   protected override withPorts(ports: EnginePorts): EnginePorts {
     const journal = (this.journal = new Journal(() => ports.scheduler.wallClock()));
-    const write: typeof ports.log.write = (level, line) => {
+    const write: typeof ports.log.write = (level, line, event) => {
       ports.log.write(level, line);
-      journal.addLine(level, line);
+      journal.addLine(level, line, event);
+      // The daemon's lines are the kernel module's, so the reader of those has to find the same. Long lines are cut.
+      const text = line.replace(/^drbd .*?: /, '');
+      if (text.length < 150 && JSON.stringify(eventInText(text)) !== JSON.stringify(event))
+        throw new Error(`'${line}' has the event ${JSON.stringify(event)}`);
     };
     return { ...ports, disks: troubledDisks(ports.disks, this.diskTrouble, ports.scheduler), log: { write } };
   }

@@ -7,12 +7,17 @@ test('changes, complaints and requests are kept by resource, and what only fills
   journal.addLine(
     'info',
     'drbd r0 beta: conn( Connecting -> Connected ) peer( Unknown -> Secondary ) [connected]',
+    { kind: 'change', changes: [{ what: 'conn', from: 'Connecting', to: 'Connected' }], cause: 'connected' },
   );
   journal.addLine('info', 'drbd r0/0 drbd5 beta: self 0000000000000004:0000000000000000 bits:16374 flags:24');
   journal.addLine('debug', 'drbd r0/0 drbd5: disk( Diskless -> Attaching )');
   journal.addLine('alert', 'drbd r0/0 drbd5 beta: Split-Brain detected but unresolved, dropping connection!');
   journal.addLine('warning', 'drbdd makes no block devices');
-  journal.addLine('info', 'drbd r1: role( Secondary -> Primary ) [primary]');
+  journal.addLine('info', 'drbd r1: role( Secondary -> Primary ) [primary]', {
+    kind: 'change',
+    changes: [],
+    cause: 'primary',
+  });
   journal.addRequest(
     { command: 'new-path', resource: 'r0', peerNodeId: 1, ...paths },
     { code: 101, infoTexts: [] },
@@ -36,7 +41,11 @@ test('what comes again and again is counted; the oldest go, sooner where there a
   const journal = new Journal();
   const flap = (name: string): void => {
     journal.addLine('error', `drbd ${name} beta: Authentication of peer failed`);
-    journal.addLine('info', `drbd ${name} beta: conn( Connecting -> Unconnected )`);
+    journal.addLine('info', `drbd ${name} beta: conn( Connecting -> Unconnected )`, {
+      kind: 'change',
+      changes: [],
+      cause: '',
+    });
   };
   journal.addLine('alert', 'drbd r0 beta: first');
   for (let round = 0; round < 1000; round++) flap('r0');

@@ -2,6 +2,7 @@
  * What happened to each resource: the lines of the log that tell of changes or complain, and what was asked for. In memory,
  * and bounded: for each resource the last entries, fewer where there are many resources.
  */
+import { type LoggedEvent } from '../contract/logged-events';
 import { type JournalEntry, type JournalLine, type JournalRequest } from '../contract/journal';
 import { isSuccess } from '../contract/codes';
 import { type ControlCommand, type ControlReply, type ControlRequest } from '../contract/requests';
@@ -18,9 +19,6 @@ const LONGEST_TEXT = 300;
 
 /** What begins a line: `drbd RES[/VOLUME drbdMINOR][ PEER]: `. */
 const PREFIX = /^drbd ([^\s/:]+)(?:\/(\d+) drbd\d+)?(?: (.+?))?: /;
-const CHANGE = /\( .* -> .* \)|^State change failed/;
-/** What a refused state change would have changed. */
-const NOT_DONE = /^Failed: /;
 
 /** Commands that change what runs; all others configure it. */
 const TOLD: ReadonlySet<ControlCommand> = new Set<ControlCommand>([
@@ -62,12 +60,11 @@ export class Journal {
   constructor(private readonly clock: () => number = Date.now) {}
 
   /** A line of the log, with its prefix. */
-  addLine(level: string, line: string): void {
-    if (level === 'debug' || (level === 'info' && !line.includes('( ') && !line.includes('State change')))
-      return;
+  addLine(level: string, line: string, event?: LoggedEvent): void {
+    if (level === 'debug' || (level === 'info' && event === undefined)) return;
     const match = PREFIX.exec(line);
     const text = line.slice(match?.[0].length);
-    if (match === null || NOT_DONE.test(text) || (level === 'info' && !CHANGE.test(text))) return;
+    if (match === null) return;
     const [, resource = '', volume, peer] = match;
     this.add(resource, {
       kind: 'line',
@@ -75,6 +72,7 @@ export class Journal {
       ...(volume === undefined ? {} : { volume: Number(volume) }),
       ...(peer === undefined ? {} : { peer }),
       text: text.slice(0, LONGEST_TEXT),
+      ...(event && { event }),
     });
   }
 

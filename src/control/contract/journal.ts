@@ -1,4 +1,6 @@
 /** What happened to a resource of late, as the daemon remembers it. */
+import { type LoggedEvent } from './logged-events';
+
 interface Remembered {
   /** Milliseconds since 1970; of the last time, if it happened more than once. */
   readonly at: number;
@@ -13,6 +15,7 @@ export interface JournalLine extends Remembered {
   readonly volume?: number;
   readonly peer?: string;
   readonly text: string;
+  readonly event?: LoggedEvent;
 }
 
 /** Somebody on this host asked for something. */

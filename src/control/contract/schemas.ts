@@ -3,6 +3,7 @@
  * engine's business, as they are the kernel's. Option objects come from the catalogue.
  */
 import { LINK_ENCRYPTIONS } from './snapshot';
+import { CHANGED, PLAIN_EVENTS } from './logged-events';
 import { optionsInContext, type OptionContext, type OptionSpec } from '../../options/catalogue';
 import { connectionRefusals, deviceRefusals, type RefusalTable } from './refusals';
 
@@ -400,8 +401,22 @@ export const serverMessageSchema: Schema = {
       writable: flag,
       since: count,
     }),
+    loggedEvent: tagged('kind', {
+      change: { changes: list(object({ what: word(...CHANGED), from: text, to: text })), cause: text },
+      'change-refused': { code: { type: 'integer' } },
+      'open-refused': { program: text, isWrite: flag, reason: text },
+      'helper-failed': { helper: text, exitCode: { type: 'integer' } },
+      ...Object.fromEntries(PLAIN_EVENTS.map((kind) => [kind, {}])),
+    }),
     journalEntry: tagged('kind', {
-      line: { ...remembered, isComplaint: flag, 'volume?': count, 'peer?': text, text },
+      line: {
+        ...remembered,
+        isComplaint: flag,
+        'volume?': count,
+        'peer?': text,
+        text,
+        'event?': ref('loggedEvent'),
+      },
       request: {
         ...remembered,
         command: text,

@@ -17,7 +17,7 @@ import { drbdadm, inTurn } from './commands';
 import { bytesText } from './disk-space';
 import { divergedPeers } from './diverged-data';
 import { goodPeers } from './hanging-io';
-import { isLater, lastLine, lastRequest } from './history';
+import { changed, happened, isLater, lastLine, lastRequest, type Wanted } from './history';
 import { connectStep } from './not-connected';
 import { attachRemedy, deviceRefusalWords, diskRemedy } from './refusal-words';
 import { deviceRefusal } from './refusals';
@@ -87,11 +87,11 @@ function fullDisk(
 
 /** The reply to the last `attach` does not tell this, only the log does. */
 function wasUnrelated({ events }: Case, volume: number): boolean {
-  const last = (text: RegExp): ReturnType<typeof lastLine> => lastLine(events, text, { volume });
-  const line = last(/^Unrelated data/);
+  const last = (wanted: Wanted): ReturnType<typeof lastLine> => lastLine(events, wanted, { volume });
+  const line = last(happened('unrelated-data'));
   return (
-    isLater(events, line, last(/^disk\( \w+ -> Attaching \)/)) &&
-    isLater(events, last(/^disk\( Negotiating -> /), line)
+    isLater(events, line, last(changed('disk', { to: ['Attaching'] }))) &&
+    isLater(events, last(changed('disk', { from: 'Negotiating' })), line)
   );
 }
 
@@ -130,7 +130,7 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
   };
   const common = {
     weight: Weight.Broken,
-    since: lastLine(events, /^disk\( .* -> (Diskless|Failed) \)/, { volume })?.at,
+    since: lastLine(events, changed('disk', { to: ['Diskless', 'Failed'] }), { volume })?.at,
     data: hasGoodPeer(subject, volume)
       ? 'Reads and writes go to a peer with an UpToDate disk; this host has no copy.'
       : 'No connected peer has UpToDate data either: the device cannot be used. This disk may hold the only copy of the last ' +
@@ -226,7 +226,7 @@ function outdated(subject: Case, device: DeviceSnapshot): Finding {
     id: 'outdated',
     weight: Weight.Broken,
     title: `data is outdated${ofVolume(subject, volume)}`,
-    since: lastLine(subject.events, /^disk\( .* -> Outdated \)/, { volume })?.at,
+    since: lastLine(subject.events, changed('disk', { to: ['Outdated'] }), { volume })?.at,
     meaning: `The disk${ofVolume(subject, volume)} is Outdated: it is consistent, and a peer has, or may have, newer data.`,
     data: 'This host cannot become Primary with it. The disk is resynced once a peer with the newer data is connected.',
     steps: [...connectSteps(subject), askCluster(subject)],
@@ -252,7 +252,7 @@ function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
   const { name } = subject.resource;
   const { volume } = device;
   const peers = peersOf(subject, volume);
-  const since = lastLine(subject.events, /^disk\( .* -> Inconsistent \)/, { volume })?.at;
+  const since = lastLine(subject.events, changed('disk', { to: ['Inconsistent'] }), { volume })?.at;
   const disks = peers.filter(({ info }) => info.intentionalDiskless !== true);
   const areAllHere = disks.every(({ info }) => info.disk === DiskState.Inconsistent);
   const refusal = deviceRefusal(subject, volume);
@@ -303,7 +303,7 @@ function consistent(subject: Case, device: DeviceSnapshot): Finding {
     id: 'consistent',
     weight: Weight.Degraded,
     title: `data is Consistent, may be outdated${ofVolume(subject, volume)}`,
-    since: lastLine(subject.events, /^disk\( .* -> Consistent \)/, { volume })?.at,
+    since: lastLine(subject.events, changed('disk', { to: ['Consistent'] }), { volume })?.at,
     meaning: `The disk is Consistent${ofVolume(subject, volume)}. Whether a peer has newer data is unknown until the peers connect.`,
     steps: [...connectSteps(subject), askCluster(subject)],
   };

@@ -13,8 +13,7 @@ import {
   type Step,
   Weight,
 } from './finding';
-import { lastLine } from './history';
-import { LOST } from './not-connected';
+import { happened, lastLine, LOST } from './history';
 import { withDiscard } from './pending-discard';
 import { clock, sizeText } from './quantities';
 import { connectionRefusal } from './refusals';
@@ -73,7 +72,7 @@ function splitBrain(subject: Case, peers: readonly ConnectionSnapshot[]): Findin
     weight: Weight.Broken,
     title: `split brain with ${names}`,
     shared: 'split brain',
-    since: lastLine(events, /^Split-Brain detected .*unresolved/)?.at,
+    since: lastLine(events, happened('split-brain'))?.at,
     meaning:
       `${host} and ${names} were both written to while they were disconnected${lost === undefined ? '' : `, since ${clock(lost.at)}`}. ` +
       'Each side has changes that the other lacks, so they do not replicate until you choose whose changes to discard.',
@@ -100,7 +99,7 @@ function unrelated(subject: Case, peers: readonly ConnectionSnapshot[]): Finding
     weight: Weight.Broken,
     title: `unrelated data on ${names}`,
     shared: 'unrelated data',
-    since: lastLine(events, /^Unrelated data/)?.at,
+    since: lastLine(events, happened('unrelated-data'))?.at,
     meaning: `The disks of ${host} and ${names} hold unrelated data: their UUIDs have no common history.`,
     data: 'One side has to be overwritten by a full sync.',
     steps: stepsOut(subject, peers, {

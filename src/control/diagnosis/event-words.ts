@@ -1,4 +1,5 @@
 /** Entries of the journal as sentences. */
+import { type Changed } from '../contract/logged-events';
 import { type JournalEntry, type JournalLine, type JournalRequest } from '../contract/journal';
 import { isSuccess, stateCodeText } from '../contract/codes';
 import { type ResourceSnapshot } from '../contract/snapshot';
@@ -6,7 +7,7 @@ import { type ResourceSnapshot } from '../contract/snapshot';
 type Words = (from: string, to: string, peer: string) => string | undefined;
 
 /** What changed, by its name in the log; undefined: that says nothing by itself. */
-const changes: Readonly<Record<string, Words>> = {
+const changes: Partial<Record<Changed, Words>> = {
   role: (_, to) => `this host became ${to}`,
   'susp-io': (_, to) => (to === 'no' ? 'I/O resumed' : `I/O suspended: ${to}`),
   conn: (from, to, peer) => {
@@ -34,18 +35,14 @@ const inPlainWords = (text: string): string =>
   text.replace(/^Local IO failed in [^.]+\./, 'An I/O error occurred on the local disk.');
 
 function lineWords(
-  { text, peer = '', volume, isComplaint }: JournalLine,
+  { text, peer = '', volume, isComplaint, event }: JournalLine,
   volumes: number,
 ): string | undefined {
   const of = volume === undefined || volumes < 2 ? '' : `volume ${volume}: `;
-  if (isComplaint || text.startsWith('State change failed'))
+  if (isComplaint || event?.kind === 'change-refused')
     return `${of}${peer === '' ? '' : `${peer}: `}${inPlainWords(text)}`;
-  const told = [...text.matchAll(/([a-z_-]+)\( (.*?) -> (.*?) \)/g)].flatMap(
-    ([, name = '', from = '', to = '']) => {
-      const words = changes[name]?.(from, to, peer);
-      return words === undefined ? [] : [words];
-    },
-  );
+  const all = event?.kind === 'change' ? event.changes : [];
+  const told = all.flatMap(({ what, from, to }) => changes[what]?.(from, to, peer) ?? []);
   return told.length === 0 ? undefined : `${of}${told.join(', ')}`;
 }
 

@@ -1,4 +1,5 @@
 /** Looking back: what happened last, and whether it is still true. */
+import { type Changed, type LoggedEvent } from '../contract/logged-events';
 import { type JournalEntry, type JournalLine, type JournalRequest } from '../contract/journal';
 import { isSuccess } from '../contract/codes';
 
@@ -7,10 +8,53 @@ interface About {
   readonly volume?: number;
 }
 
+export type Wanted = (event: LoggedEvent) => boolean;
+
+export const happened =
+  (kind: LoggedEvent['kind']): Wanted =>
+  (event) =>
+    event.kind === kind;
+export const anyOf =
+  (...all: readonly Wanted[]): Wanted =>
+  (event) =>
+    all.some((wanted) => wanted(event));
+
+/** What is left out may be anything. `to`: any of these, also as one reason in a list. */
+export const changed =
+  (
+    what: Changed,
+    { from, to, cause }: { from?: string; to?: readonly string[]; cause?: string } = {},
+  ): Wanted =>
+  (event) =>
+    event.kind === 'change' &&
+    (cause === undefined || event.cause === cause) &&
+    event.changes.some(
+      (one) =>
+        one.what === what &&
+        (from === undefined || one.from === from) &&
+        (to === undefined || one.to.split(',').some((value) => to.includes(value))),
+    );
+
+export const CONNECTED = changed('conn', { to: ['Connected'] });
+export const LOST = changed('conn', { from: 'Connected' });
+export const PROMOTED = anyOf(changed('role', { to: ['Primary'] }), changed('peer', { to: ['Primary'] }));
+export const PEER_DEMOTED = changed('peer', { from: 'Primary' });
+
+/** `exitCode`: absent for any but 0. */
+export const fencingEnded =
+  (exitCode?: number): Wanted =>
+  (event) =>
+    event.kind === 'helper-failed' &&
+    event.helper === 'fence-peer' &&
+    (exitCode ?? event.exitCode) === event.exitCode;
+
+export const tells = (entry: JournalEntry | undefined, wanted: Wanted): boolean =>
+  entry?.kind === 'line' && entry.event !== undefined && wanted(entry.event);
+
 /** The last line that matches, of this peer or volume. */
 export function lastLine(
   events: readonly JournalEntry[],
-  text: RegExp,
+  wanted: Wanted,
   about: About = {},
 ): JournalLine | undefined {
   return events.findLast(
@@ -18,7 +62,7 @@ export function lastLine(
       entry.kind === 'line' &&
       (about.peer === undefined || entry.peer === about.peer) &&
       (about.volume === undefined || entry.volume === about.volume) &&
-      text.test(entry.text),
+      tells(entry, wanted),
   );
 }
 

@@ -3,9 +3,9 @@ import { type ConnectionRefusal } from '../contract/refusals';
 import { type ConnectionSnapshot, type DeviceSnapshot } from '../contract/snapshot';
 import { drbdadm } from './commands';
 import { askCluster, type Case, type Finding, ofVolume, peerName, type Step, volumeName } from './finding';
-import { isLater, lastLine } from './history';
+import { CONNECTED, happened, isLater, lastLine } from './history';
 import { exactSizeText } from './quantities';
-import { CONNECTED, connectionRefusal } from './refusals';
+import { connectionRefusal } from './refusals';
 import { saveNodes } from './save-first';
 
 /** Sizes in sectors. */
@@ -98,7 +98,7 @@ function shrunkWithout(subject: Case, connection: ConnectionSnapshot): DeviceSna
   return resource.devices.find(
     (device) =>
       sizeLimitOf(device) > 0 &&
-      isLater(events, lastLine(events, /^Peer sent bogus sizes/, { peer, volume: device.volume }), connected),
+      isLater(events, lastLine(events, happened('bogus-sizes'), { peer, volume: device.volume }), connected),
   );
 }
 

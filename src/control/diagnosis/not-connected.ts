@@ -16,18 +16,29 @@ import {
   type Step,
   Weight,
 } from './finding';
-import { isLater, lastLine, lastRequest, sinceDown } from './history';
+import {
+  changed,
+  CONNECTED,
+  happened,
+  isLater,
+  lastLine,
+  lastRequest,
+  LOST,
+  PEER_DEMOTED,
+  sinceDown,
+  tells,
+  type Wanted,
+} from './history';
 import { shrinkAccount } from './missed-shrink';
 import { clock, sizeText } from './quantities';
 import { connectionRefusalWords } from './refusal-words';
-import { CONNECTED, connectionRefusal } from './refusals';
+import { connectionRefusal } from './refusals';
 import { loneSurvivor } from './stored-votes';
 
-export const LOST = /^conn\( Connected -> /;
-const DISCONNECTED_HERE = /^conn\( \w+ -> Disconnecting \).*\[disconnect\]/;
+const DISCONNECTED_HERE = changed('conn', { to: ['Disconnecting'], cause: 'disconnect' });
 /** The peer took the connection, and ended it before both had agreed. */
-const TURNED_AWAY = /^conn\( Connecting -> (?:NetworkFailure|BrokenPipe|TearDown) \)/;
-const NO_FEATURES = /^timeout while waiting for feature packet/;
+const TURNED_AWAY = changed('conn', { from: 'Connecting', to: ['NetworkFailure', 'BrokenPipe', 'TearDown'] });
+const NO_FEATURES = happened('handshake-timeout');
 
 /** What each side may have that the other one lacks. */
 function apart(subject: Case, connection: ConnectionSnapshot): string {
@@ -40,7 +51,7 @@ function apart(subject: Case, connection: ConnectionSnapshot): string {
     sectors === 0
       ? `This host has no out-of-sync blocks for ${peer}.`
       : `${sizeText(sectors)} here may differ from ${peer}.`;
-  const wasPrimary = /peer\( Primary -> /.test(lastLine(events, LOST, { peer: connection.name })?.text ?? '');
+  const wasPrimary = tells(lastLine(events, LOST, { peer: connection.name }), PEER_DEMOTED);
   if (!wasPrimary) return `${here} Whether ${peer} has newer data is unknown until they are connected.`;
   const was = `${peer} was Primary when the connection ended`;
   const successor = primaryInReach(subject);
@@ -153,8 +164,8 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
     data: apart(subject, connection),
     steps: shrink?.steps ?? stepsAfter(subject, connection, refusal),
   };
-  const since = (text: RegExp): number | undefined =>
-    lastLine(subject.events, text, { peer: connection.name })?.at;
+  const since = (wanted: Wanted): number | undefined =>
+    lastLine(subject.events, wanted, { peer: connection.name })?.at;
   if (refusal.kind === 'congestion')
     return {
       ...common,
@@ -176,7 +187,7 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
     ...common,
     id: refusal.kind === 'refused-by-peer' ? 'refused-there' : 'refused',
     title: title ?? `${peer} refused`,
-    since: since(/-> StandAlone \)/),
+    since: since(changed('conn', { to: ['StandAlone'] })),
     meaning: `This host and ${peer} could not connect: ${words}. This host does not try again (StandAlone).`,
   };
 }
@@ -184,8 +195,8 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
 function standAlone(subject: Case, connection: ConnectionSnapshot): Finding {
   const { events } = subject;
   const peer = peerName(connection);
-  const last = (text: RegExp): ReturnType<typeof lastLine> =>
-    lastLine(events, text, { peer: connection.name });
+  const last = (wanted: Wanted): ReturnType<typeof lastLine> =>
+    lastLine(events, wanted, { peer: connection.name });
   const asked = last(DISCONNECTED_HERE);
   const isWanted =
     isLater(events, asked, last(CONNECTED)) &&
@@ -194,7 +205,7 @@ function standAlone(subject: Case, connection: ConnectionSnapshot): Finding {
     id: isWanted ? 'disconnected' : 'stand-alone',
     weight: Weight.Degraded,
     title: `disconnected from ${peer}`,
-    since: last(/-> StandAlone \)/)?.at,
+    since: last(changed('conn', { to: ['StandAlone'] }))?.at,
     meaning: isWanted
       ? `'disconnect' was run on this host, so it does not try to reach ${peer} any more (StandAlone).`
       : `This host does not try to reach ${peer} (StandAlone): 'connect' was not run, or the host gave up after an error.`,
@@ -242,14 +253,11 @@ function proxySteps(subject: Case, connection: ConnectionSnapshot): readonly Ste
 }
 
 /** Lines that come just before the end of a connection which this host has given up. */
-const TIMEOUTS: readonly (readonly [RegExp, string])[] = [
-  [/^PingAck did not arrive/, 'did not answer a ping within ping-timeout'],
-  [/sending time expired/, 'took no more data, as when its disk hangs'],
-  [
-    /^The peer has not confirmed the new current UUID/,
-    'did not confirm a new current UUID, as when its disk hangs',
-  ],
-  [/^Remote failed to /, 'did not complete a request in time, as when its disk hangs'],
+const TIMEOUTS: readonly (readonly [Wanted, string])[] = [
+  [happened('ping-timeout'), 'did not answer a ping within ping-timeout'],
+  [happened('send-timeout'), 'took no more data, as when its disk hangs'],
+  [happened('uuid-timeout'), 'did not confirm a new current UUID, as when its disk hangs'],
+  [happened('request-timeout'), 'did not complete a request in time, as when its disk hangs'],
 ];
 
 /** A sentence, if this host has dropped the peer. */
@@ -261,7 +269,7 @@ function whyDropped({ events }: Case, connection: ConnectionSnapshot): string {
     .slice(0, end ?? 0)
     .findLast((one) => one.kind === 'line' && one.peer === connection.name);
   if (last?.kind !== 'line' || !isLater(events, last, connected)) return '';
-  const [, words] = TIMEOUTS.find(([pattern]) => pattern.test(last.text)) ?? [];
+  const [, words] = TIMEOUTS.find(([wanted]) => tells(last, wanted)) ?? [];
   return words === undefined ? '' : `This host dropped ${peerName(connection)}, which ${words}. `;
 }
 

@@ -4,16 +4,27 @@ import { type ConnectionSnapshot } from '../contract/snapshot';
 import { StateCode, stateCodeText } from '../contract/codes';
 import { DiskState, Role } from '../contract/states';
 import { type Case, type Finding, askCluster, isConnected, peerName, type Step, Weight } from './finding';
-import { isLater, isRecent, lastLine, lastRequest, sinceDown } from './history';
+import {
+  anyOf,
+  changed,
+  CONNECTED,
+  isLater,
+  isRecent,
+  lastLine,
+  lastRequest,
+  LOST,
+  PEER_DEMOTED,
+  PROMOTED,
+  sinceDown,
+} from './history';
 import { goodPeers } from './hanging-io';
 import { drbdadm } from './commands';
 
 /** Who said no, by name. */
 const DECLINED = /^Declined by peer (\S+)/m;
 
-const BECAME_PRIMARY = /(role|peer)\( \w+ -> Primary \)/;
-const OTHER_CHANGE = /peer\( Primary -> |conn\( Connected -> |-> Connected \)/;
-const DATA_CHANGE = /(disk|pdsk|quorum)\( \w+ -> /;
+const OTHER_CHANGE = anyOf(PEER_DEMOTED, LOST, CONNECTED);
+const DATA_CHANGE = anyOf(changed('disk'), changed('pdsk'), changed('quorum'));
 
 /** Lost peers that have to be fenced before this host may become Primary. */
 export const unfencedPeers = ({ resource }: Case): readonly ConnectionSnapshot[] =>
@@ -41,7 +52,7 @@ function isRefusedForPeers(subject: Case, refused: JournalRequest): boolean {
 
 function stillHolds(subject: Case, refused: JournalRequest): boolean {
   const { events, resource, at } = subject;
-  if (!isLater(events, refused, lastLine(events, BECAME_PRIMARY))) return false;
+  if (!isLater(events, refused, lastLine(events, PROMOTED))) return false;
   switch (refused.code) {
     case StateCode.NoUpToDateDisk:
       return lacksData(subject) || isRefusedForPeers(subject, refused);

@@ -1,12 +1,12 @@
 /** Programs that read the device on a Secondary, and have kept a Primary out. */
-import { StateCode, stateCodeText } from '../contract/codes';
+import { StateCode } from '../contract/codes';
 import { Role } from '../contract/states';
 import { drbdadm } from './commands';
 import { hasReaders, openerNames, stopReaders } from './demote';
 import { type Case, type Finding, type Step, Weight } from './finding';
-import { lastLine } from './history';
+import { lastLine, type Wanted } from './history';
 
-const DECLINED = new RegExp(`^State change failed: ${stateCodeText(StateCode.PrimaryReader)}`);
+const DECLINED: Wanted = (event) => event.kind === 'change-refused' && event.code === StateCode.PrimaryReader;
 
 export const keepsPrimaryOut = (subject: Case): boolean =>
   subject.resource.info.role !== Role.Primary && hasReaders(subject);

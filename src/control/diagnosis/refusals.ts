@@ -4,16 +4,14 @@ import { type ConnectionRefusal, type DeviceRefusal } from '../contract/refusals
 import { type ConnectionSnapshot } from '../contract/snapshot';
 import { Role } from '../contract/states';
 import { type Case, isConnected } from './finding';
-import { isLater, lastLine, lastRequest, sinceDown } from './history';
-
-export const CONNECTED = /^conn\( \w+ -> Connected \)/;
+import { changed, CONNECTED, isLater, lastLine, lastRequest, sinceDown, tells } from './history';
 
 type Reading = (found: RegExpExecArray, volume: number) => ConnectionRefusal;
 const ofVolume =
   (kind: 'primary-is-older' | 'not-exposed-data' | 'client-has-disk'): Reading =>
   (_, volume) => ({ kind, volume });
 
-/** The lines of the kernel module, which are those of the daemon, too. */
+/** Only the kernel module's log is read as text: the daemon records these reasons as facts. */
 const lines: readonly (readonly [RegExp, Reading])[] = [
   [/^Split-Brain detected .*unresolved/, (_, volume) => ({ kind: 'split-brain', volume, peerUuid: '' })],
   [/^Unrelated data/, (_, volume) => ({ kind: 'unrelated-data', volume, peerUuid: '' })],
@@ -53,7 +51,8 @@ const lines: readonly (readonly [RegExp, Reading])[] = [
   [/^Current UUID of peer does not match my exposed UUID/, ofVolume('not-exposed-data')],
   [/^The peer is configured to be diskless but presents/, ofVolume('client-has-disk')],
 ];
-const REFUSED_THERE = /^conn\( \w+ -> Disconnecting \).*\[receive-disconnect\]/;
+const DISK_ERROR = /^Local IO failed|failed to meet the disk-timeout/;
+const REFUSED_THERE = changed('conn', { to: ['Disconnecting'], cause: 'receive-disconnect' });
 
 export const isRefusalLine = (text: string): boolean => lines.some(([pattern]) => pattern.test(text));
 
@@ -77,7 +76,7 @@ function refusalInLog(
   const refusal = recent.map(read).findLast((one) => one !== undefined);
   if (refusal?.kind === 'primary-is-older' && resource.info.role !== Role.Primary) return undefined;
   if (refusal !== undefined) return refusal;
-  return recent.some(({ text }) => REFUSED_THERE.test(text)) ? { kind: 'refused-by-peer' } : undefined;
+  return recent.some((line) => tells(line, REFUSED_THERE)) ? { kind: 'refused-by-peer' } : undefined;
 }
 
 export function connectionRefusal(
@@ -91,9 +90,11 @@ export function connectionRefusal(
 
 export function deviceRefusal({ facts, events }: Case, volume: number): DeviceRefusal | undefined {
   if (facts !== undefined) return facts.volumes.find((one) => one.volume === volume)?.refusal;
-  const attached = lastLine(events, /^disk\( Attaching -> /, { volume });
+  const attached = lastLine(events, changed('disk', { from: 'Attaching' }), { volume });
   const refused = lastRequest(events, ['attach'], false);
-  const failed = lastLine(events, /^Local IO failed|failed to meet the disk-timeout/, { volume });
+  const failed = events.findLast(
+    (one): one is JournalLine => one.kind === 'line' && one.volume === volume && DISK_ERROR.test(one.text),
+  );
   if (refused !== undefined && isLater(events, refused, attached) && isLater(events, refused, failed))
     return { kind: 'attach-refused', code: refused.code, text: refused.infoTexts.join(' ') };
   if (failed === undefined || !isLater(events, failed, attached)) return undefined;

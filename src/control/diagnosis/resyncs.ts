@@ -2,7 +2,7 @@
 import { type ConnectionSnapshot } from '../contract/snapshot';
 import { DiskState, ReplicationState } from '../contract/states';
 import { type Case, type Finding, ofVolume, peerName, Weight } from './finding';
-import { lastLine } from './history';
+import { changed, happened, lastLine } from './history';
 import { pauseOf, type Place } from './paused-resyncs';
 import { durationText, sizeText } from './quantities';
 import { progressOf } from './resync-speed';
@@ -53,10 +53,14 @@ function resync(place: Place): Finding {
     weight: pause?.isTurn === false ? Weight.Degraded : Weight.Working,
     title: `${isPaused ? 'resync paused' : 'resync'} ${isTarget ? 'from' : 'to'} ${peer}`,
     ...(!isPaused && { shared: `resync ${direction}${ofVolume(subject, volume)}` }),
-    since: lastLine(subject.events, /repl\( .* -> (SyncSource|SyncTarget|PausedSync.) \)/, {
-      peer,
-      volume,
-    })?.at,
+    since: lastLine(
+      subject.events,
+      changed('repl', { to: ['SyncSource', 'SyncTarget', 'PausedSyncS', 'PausedSyncT'] }),
+      {
+        peer,
+        volume,
+      },
+    )?.at,
     meaning: isPaused
       ? `The resync ${direction}${ofVolume(subject, volume)} is paused: ${pause?.cause};${done}.`
       : `A resync is running ${direction}${ofVolume(subject, volume)}:${done}${time}.`,
@@ -74,7 +78,7 @@ function different({ subject, peer, peerDevice }: Place, connection: ConnectionS
     id: 'different',
     weight: Weight.Degraded,
     title: `differs from ${peer}`,
-    since: lastLine(subject.events, /out of sync/, { peer })?.at,
+    since: lastLine(subject.events, happened('differences-found'), { peer })?.at,
     meaning: `${sizeText(peerDevice.statistics?.outOfSync ?? 0)} are out of sync with ${peer}${ofVolume(subject, peerDevice.volume)}, found by 'verify'${isFound ? '' : ' or left by a resync'}. No resync starts by itself.`,
     data: 'Both disks count as UpToDate, and it is unknown which has the right data. A resync keeps the data of the Primary.',
     steps: [
@@ -111,7 +115,7 @@ function aheadOrBehind({ subject, peer, peerDevice }: Place): Finding {
     weight: Weight.Degraded,
     title: isAhead ? `ahead of ${peer}` : `behind ${peer}`,
     shared: `${writer} is ahead of ${other}${ofVolume(subject, volume)}`,
-    since: lastLine(subject.events, /repl\( .* -> (Ahead|Behind) \)/, { peer, volume })?.at,
+    since: lastLine(subject.events, changed('repl', { to: ['Ahead', 'Behind'] }), { peer, volume })?.at,
     meaning:
       `The link did not keep up, so ${writer} writes without sending the data to ${other} (on-congestion pull-ahead): ` +
       `${sizeText(statistics?.outOfSync ?? 0)} are out of sync${ofVolume(subject, volume)}. A resync starts by itself when the writes slow down, unless it is paused.`,

@@ -3,12 +3,12 @@ import { Role } from '../contract/states';
 import { demoteStep, openerNames } from './demote';
 import { isSuperseded } from './refusals';
 import { askCluster, type Case, type Finding, type Step, Weight } from './finding';
-import { lastLine } from './history';
+import { changed, fencingEnded, lastLine } from './history';
 import { drbdadm } from './commands';
 import { missingPeers, quorumCause } from './lost-quorum';
 
 const since = ({ events }: Case, cause: string): number | undefined =>
-  lastLine(events, new RegExp(`susp-io\\( .* -> \\S*${cause}\\S* \\)`))?.at;
+  lastLine(events, changed('susp-io', { to: [cause] }))?.at;
 
 const bringBack = (subject: Case): readonly Step[] =>
   isSuperseded(subject)
@@ -36,7 +36,7 @@ function quorum(subject: Case): Finding | undefined {
     id: 'quorum',
     weight: Weight.Broken,
     title: info.suspQuorum ? 'I/O suspended: no quorum' : 'no quorum',
-    since: lastLine(subject.events, /quorum\( yes -> no \)/)?.at,
+    since: lastLine(subject.events, changed('quorum', { to: ['no'] }))?.at,
     meaning: quorumCause(subject),
     data: info.suspQuorum
       ? waits(subject)
@@ -87,7 +87,7 @@ function noData(subject: Case): Finding {
 }
 
 function fencing(subject: Case): Finding {
-  const handler = lastLine(subject.events, /fence-peer/);
+  const handler = lastLine(subject.events, fencingEnded());
   return {
     id: 'suspended-fencing',
     weight: Weight.Broken,

@@ -303,6 +303,7 @@ export class ServedDevice {
     this.context.log.write(
       'warning',
       `drbd ${resourceName}/${volume} drbd${minor}: Refused to let ${command} (pid ${pid}) ${write ? 'write' : 'read'}: ${reason}`,
+      { kind: 'open-refused', program: `${command} (pid ${pid})`, isWrite: write, reason },
     );
   }
 

@@ -3,6 +3,7 @@
  * of every level that is written out when the daemon ends by an error of its own.
  */
 import path from 'node:path';
+import { type LoggedEvent } from '../../control/contract/logged-events';
 import { journalOf, type Journal } from '../../control/channel/journal';
 import { type Log, type LogLevel } from '../../engine/ports';
 import { KernelLog } from './kernel-log';
@@ -45,9 +46,9 @@ export class DaemonLog implements Log {
     this.targets = settings.toStandardError && !file.isStandardError ? [file, standardError()] : [file];
   }
 
-  write(level: LogLevel, said: string): void {
+  write(level: LogLevel, said: string, event?: LoggedEvent): void {
     const line = said.replace(CONTROL, escaped);
-    this.journal.addLine(level, line);
+    this.journal.addLine(level, line, event);
     const text = `${new Date(this.clock()).toISOString()} ${level}: ${line.replaceAll('\n', '\n  ')}\n`;
     if (this.ring.push(text) > RING_LINES) this.ring.shift();
     if (level === 'debug' && !this.settings.verbose) return;

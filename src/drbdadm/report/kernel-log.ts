@@ -1,6 +1,7 @@
 /** The kernel's log as a journal: the module's lines are those that the daemon writes. */
 import { Journal } from '../../control/channel/journal';
 import { isRefusalLine } from '../../control/diagnosis/refusals';
+import { eventInText } from './event-in-text';
 
 /** `<3>[  94.658632] drbd r0 b: ...`; the level is there with `dmesg --raw`. */
 const LINE = /^(?:<(\d+)>)?\[ *(\d+\.\d+)\] (drbd .*?: (.*))$/;
@@ -14,7 +15,9 @@ export function kernelJournal(log: string, booted: number): Journal {
     if (line === undefined) continue;
     at = booted + Math.round(Number(seconds) * 1000);
     const isComplaint = (priority !== undefined && Number(priority) % 8 <= WARNING) || isRefusalLine(text);
-    journal.addLine(isComplaint ? 'warning' : 'info', line);
+    // What a refused state change would have changed.
+    if (!text.startsWith('Failed: '))
+      journal.addLine(isComplaint ? 'warning' : 'info', line, eventInText(text));
   }
   return journal;
 }

@@ -1,4 +1,5 @@
 /** The states of a host as JSON: what `why --state` prints for `why --cluster`, and what a report keeps. */
+import { eventInText } from '../report/event-in-text';
 import { decodeServerMessage } from '../../control/channel/message-codec';
 import { type HostState } from '../../control/diagnosis/host-state';
 import { isVolumeRecord } from '../../control/scrub/records';
@@ -106,11 +107,22 @@ const isState = shape({
 });
 const isDocument = shape({ format: (value) => value === FORMAT, states: listOf(isState) });
 
+/** Releases before 0.3 kept only the text. */
+const withEvents = (state: HostState): HostState => ({
+  ...state,
+  events: state.events.map((entry) => {
+    const event = entry.kind === 'line' && entry.event === undefined ? eventInText(entry.text) : undefined;
+    return event === undefined ? entry : { ...entry, event };
+  }),
+});
+
 /** Undefined: it is not such a document. A login script may have printed anything before it. */
 export function readStateDocument(text: string): readonly HostState[] | undefined {
   try {
     const document: unknown = JSON.parse(/\{"format":\d+,"states":.*/.exec(text)?.[0] ?? '');
-    return isDocument(document) ? (document as { states: readonly HostState[] }).states : undefined;
+    return isDocument(document)
+      ? (document as { states: readonly HostState[] }).states.map(withEvents)
+      : undefined;
   } catch {
     return undefined;
   }

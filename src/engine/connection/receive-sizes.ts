@@ -1,4 +1,5 @@
 /** P_SIZES (engine.md 5.5). Sizes in sectors. */
+import { type LoggedEvent } from '../../control/contract/logged-events';
 import { BLOCK_SIZES } from '../../control/contract/option-refusals';
 import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
@@ -26,7 +27,8 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   // Sizes from an aborted attempt to connect are ignored: they come again with the next one.
   if (peerDevice.connection.now.cstate < ConnectionState.Connected && !peerDevice.inHandshake) return 'ok';
   const limit = smallest([diskSize, userSize]);
-  if (limit > 0 && currentSize > limit) return refuse(peerDevice, 'Peer sent bogus sizes, disconnecting');
+  if (limit > 0 && currentSize > limit)
+    return refuse(peerDevice, 'Peer sent bogus sizes, disconnecting', { kind: 'bogus-sizes' });
   const told = peerDevice.session.haveSizes ? sizes.cSize : 0;
   sizes.dSize = diskSize;
   sizes.uSize = userSize;
@@ -104,9 +106,9 @@ const cutsOffOthers = (peerDevice: PeerDevice): boolean =>
   peerDevice.device.peerDevices.some((other) => other !== peerDevice && sharesData(other));
 
 /** In a connect transaction the connect is refused; otherwise the connection is dropped. */
-function refuse(peerDevice: PeerDevice, text: string): HandlerResult {
-  if (!peerDevice.inHandshake) return peerFault(peerDevice, 'sizes', text);
-  logLine(peerDevice, 'error', text);
+function refuse(peerDevice: PeerDevice, text: string, event?: LoggedEvent): HandlerResult {
+  if (!peerDevice.inHandshake) return { ...peerFault(peerDevice, 'sizes', text), event };
+  logLine(peerDevice, 'error', text, event);
   noteRefusal(peerDevice.connection, { kind: 'peer-fault', text });
   noteHandshakeResult(peerDevice, 'disconnect');
   return 'ok';

@@ -268,7 +268,10 @@ export class Receiver {
     this.adopted.set(connection, streams);
     if (link.encryption.by !== 'shared-secret') this.notePath(connection, streams.path, true);
     this.limitDataWait(connection, connection.options.pingTimeout * 4 * 100, () => {
-      if (link.phase === 'features') logLine(connection, 'error', 'timeout while waiting for feature packet');
+      if (link.phase === 'features')
+        logLine(connection, 'error', 'timeout while waiting for feature packet', {
+          kind: 'handshake-timeout',
+        });
       this.retry(connection);
     });
     const { scheduler } = connection.resource;

@@ -113,7 +113,7 @@ export function requireProtocol(peerDevice: PeerDevice, protocol: RequiredProtoc
 }
 
 export function refuseUnrelatedData(peerDevice: PeerDevice): Strategy {
-  logLine(peerDevice, 'alert', 'Unrelated data, aborting!');
+  logLine(peerDevice, 'alert', 'Unrelated data, aborting!', { kind: 'unrelated-data' });
   noteDivergence(peerDevice, 'unrelated-data');
   return { kind: 'unrelated-data' };
 }
@@ -141,7 +141,7 @@ export function solveSplitBrain(view: View, found: Strategy): Strategy {
   if (!isSplitBrain(strategy)) return strategy;
   if (isDecidedLater(view)) return awaitQuorum(peerDevice);
   const text = `Split-Brain detected${duringAttach(view)} but unresolved, dropping connection!`;
-  logLine(peerDevice, 'alert', text);
+  logLine(peerDevice, 'alert', text, { kind: 'split-brain' });
   noteDivergence(peerDevice, 'split-brain');
   runHelper('split-brain', peerDevice);
   return strategy;

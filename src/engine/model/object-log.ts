@@ -1,4 +1,5 @@
 /** Log lines with the prefix of their object (engine.md 15.1). */
+import { type LoggedEvent } from '../../control/contract/logged-events';
 import { type LogLevel } from '../ports';
 import { Connection, Device, PeerDevice, type Resource } from './objects';
 
@@ -28,8 +29,8 @@ export function partsOf(object: HelperObject): Partial<Pick<PeerDevice, 'connect
   return object instanceof Connection ? { connection: object } : { device: object };
 }
 
-export function logLine(object: LoggedObject, level: LogLevel, text: string): void {
-  resourceOf(object).host.ports.log.write(level, logPrefix(object) + text);
+export function logLine(object: LoggedObject, level: LogLevel, text: string, event?: LoggedEvent): void {
+  resourceOf(object).host.ports.log.write(level, logPrefix(object) + text, event);
 }
 
 export const hex = (value: bigint): string => value.toString(16).toUpperCase();

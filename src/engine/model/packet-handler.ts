@@ -1,3 +1,4 @@
+import { type LoggedEvent } from '../../control/contract/logged-events';
 import { type ConnectionRefusal } from '../../control/contract/refusals';
 import { ConnectionState } from '../../control/contract/states';
 import { describeFault, type WireFault } from '../../wire/fault';
@@ -106,6 +107,7 @@ export interface PeerFault {
   readonly text: string;
   readonly level: LogLevel;
   readonly on: LoggedObject;
+  readonly event?: LoggedEvent | undefined;
 }
 
 export const peerFault = (

@@ -96,7 +96,11 @@ function applyExitCode(connection: Connection, exitCode: number, tag: string, wa
   const { resource } = connection;
   const exit = meaningOf(connection, exitCode);
   if (exit === undefined)
-    return logLine(connection, 'error', `fence-peer helper broken, returned ${exitCode}`);
+    return logLine(connection, 'error', `fence-peer helper broken, returned ${exitCode}`, {
+      kind: 'helper-failed',
+      helper: 'fence-peer',
+      exitCode,
+    });
   logLine(connection, 'info', `fence-peer helper returned ${exitCode} (${exit.text})`);
   if (wasBack) return logLine(connection, 'info', 'Ignoring fence-peer exit code');
   if (exitCode === 6) logLine(connection, 'warning', 'Peer is primary, outdating myself.');

@@ -97,7 +97,7 @@ function onDeadline(connection: Connection): void {
   const { link } = connection;
   if (connection.resource.time < link.controlDeadline) return arm(connection);
   if (link.pingWaiters.length === 0) return requestPing(connection, () => undefined);
-  logLine(connection, 'error', 'PingAck did not arrive in time.');
+  logLine(connection, 'error', 'PingAck did not arrive in time.', { kind: 'ping-timeout' });
   reconnect(connection);
 }
 
@@ -127,7 +127,9 @@ export function watchSending(connection: Connection): void {
     else if (connection.options.koCount !== 0 && connection.now.cstate >= ConnectionState.Connected) {
       if (--koCount <= 0)
         return void setState(connection, { cstate: ConnectionState.Timeout }, { hard: true, tag: 'timeout' });
-      logLine(connection, 'error', `[drbd_s_${resource.name}/0] sending time expired, ko = ${koCount}`);
+      logLine(connection, 'error', `[drbd_s_${resource.name}/0] sending time expired, ko = ${koCount}`, {
+        kind: 'send-timeout',
+      });
       requestPing(connection, () => undefined);
     }
     wait();

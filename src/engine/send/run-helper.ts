@@ -19,7 +19,12 @@ export function runHelper(
   helpers.run(command, resource.name, environment(command, on, resource), {
     onHelperDone: (exitCode, rawStatus) => {
       if (exitCode === 0) logLine(on, 'info', `${call} exit code 0`);
-      else logLine(on, 'warning', `${call} exit code ${exitCode} (0x${rawStatus.toString(16)})`);
+      else
+        logLine(on, 'warning', `${call} exit code ${exitCode} (0x${rawStatus.toString(16)})`, {
+          kind: 'helper-failed',
+          helper: command,
+          exitCode,
+        });
       host.notices.helper(command, on, 'response', rawStatus);
       resource.scheduler.contain(() => done(exitCode));
     },

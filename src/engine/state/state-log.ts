@@ -1,4 +1,5 @@
 /** The log lines of a state change (engine.md 15.2). */
+import { type Change, type Changed, type LoggedEvent } from '../../control/contract/logged-events';
 import { stateCodeText } from '../../control/contract/codes';
 import {
   connectionStateName,
@@ -13,8 +14,8 @@ import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange }
 const LINE_LIMIT = 150;
 const yesNo = (value: boolean): string => (value ? 'yes' : 'no');
 
-const item = <T>(name: string, print: (value: T) => string, from: T, to: T): string =>
-  from === to ? '' : `${name}( ${print(from)} -> ${print(to)} )`;
+const item = <T>(what: Changed, print: (value: T) => string, from: T, to: T): Change | undefined =>
+  from === to ? undefined : { what, from: print(from), to: print(to) };
 const listOrNo = (reasons: readonly (string | false)[]): string =>
   reasons.filter((reason) => reason !== false).join(',') || 'no';
 
@@ -41,26 +42,31 @@ function resyncReasons(node: DeviceChange, peer: PeerDeviceChange, side: Side): 
   ]);
 }
 
-function peerDeviceItems(node: DeviceChange, peer: PeerDeviceChange): string[] {
+function peerDeviceItems(node: DeviceChange, peer: PeerDeviceChange): (Change | undefined)[] {
   const { old, new: next } = peer;
   const toggles = resyncSuspended(old, node.old) !== resyncSuspended(next, node.new);
   return [
     item('pdsk', diskStateName, old.pdsk, next.pdsk),
     item('repl', replicationStateName, old.repl, next.repl),
-    toggles ? item('resync-susp', (side: Side) => resyncReasons(node, peer, side), 'old', 'new') : '',
+    toggles ? item('resync-susp', (side: Side) => resyncReasons(node, peer, side), 'old', 'new') : undefined,
     item('replication', yesNo, old.replication, next.replication),
     item('peer_replication', yesNo, old.peerReplication, next.peerReplication),
   ];
 }
 
 /** The changed items of every changed object, in the order of the log. */
-export function changeLines(change: StateChange): { object: LoggedObject; text: string }[] {
-  const lines: { object: LoggedObject; text: string }[] = [];
-  const add = (object: LoggedObject, items: readonly string[]): void => {
-    const text = items.filter((one) => one !== '').join(' ');
-    if (text === '') return;
+function changeLines(change: StateChange): { object: LoggedObject; text: string; event: LoggedEvent }[] {
+  const lines: ReturnType<typeof changeLines> = [];
+  const add = (object: LoggedObject, items: readonly (Change | undefined)[]): void => {
+    const changes = items.filter((one) => one !== undefined);
+    if (changes.length === 0) return;
+    const text = changes.map(({ what, from, to }) => `${what}( ${from} -> ${to} )`).join(' ');
     const tag = change.tag === '' ? '' : ` [${change.tag}]`;
-    lines.push({ object, text: text.slice(0, LINE_LIMIT) + tag });
+    lines.push({
+      object,
+      text: text.slice(0, LINE_LIMIT) + tag,
+      event: { kind: 'change', changes, cause: change.tag },
+    });
   };
   add(change.resource, [
     item('role', roleName, change.old.role, change.new.role),
@@ -83,11 +89,14 @@ export function changeLines(change: StateChange): { object: LoggedObject; text: 
 }
 
 export function logChange(change: StateChange): void {
-  for (const { object, text } of changeLines(change)) logLine(object, 'info', text);
+  for (const { object, text, event } of changeLines(change)) logLine(object, 'info', text, event);
 }
 
 /** Logs why a change was refused, and what it would have changed. */
 export function logRefusal(change: StateChange, code: number): void {
-  logLine(change.resource, 'error', `State change failed: ${stateCodeText(code) ?? '?'} (${code})`);
+  logLine(change.resource, 'error', `State change failed: ${stateCodeText(code) ?? '?'} (${code})`, {
+    kind: 'change-refused',
+    code,
+  });
   for (const { object, text } of changeLines(change)) logLine(object, 'info', `Failed: ${text}`);
 }

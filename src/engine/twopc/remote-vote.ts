@@ -150,7 +150,10 @@ function checkFarPromotion({ now, connections, devices }: Resource): StateCode {
 function vote(remote: RemoteTransaction, code: number): Vote {
   if (code >= StateCode.Success) return 'yes';
   const { resource } = remote;
-  logLine(resource, 'info', `State change failed: ${stateCodeText(code)} (${code})`);
+  logLine(resource, 'info', `State change failed: ${stateCodeText(code)} (${code})`, {
+    kind: 'change-refused',
+    code,
+  });
   if (code === StateCode.NoUpToDateDisk || code === StateCode.PrimaryReader)
     for (const device of resource.devices)
       if (device.openCount > 0) logLine(device, 'info', `Held open by${openersInShort(device)}`);

@@ -104,6 +104,8 @@ class Followers implements TimerWaiter {
 }
 
 function giveUp(connection: Connection): void {
-  logLine(connection, 'error', 'The peer has not confirmed the new current UUID, connecting again.');
+  logLine(connection, 'error', 'The peer has not confirmed the new current UUID, connecting again.', {
+    kind: 'uuid-timeout',
+  });
   connection.resource.host.actions.failConnection(connection, ConnectionState.Timeout);
 }

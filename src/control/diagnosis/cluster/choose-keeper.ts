@@ -1,7 +1,6 @@
 /** Whose data a plan keeps after a split brain, unless the user chooses. */
-import { isLater, lastLine } from '../history';
+import { changed, isLater, lastLine, LOST } from '../history';
 import { type HostState, nodeIdOf } from '../host-state';
-import { LOST } from '../not-connected';
 import {
   areConnected,
   changedOn,
@@ -32,7 +31,7 @@ interface Choice {
 /** When the host was promoted while it was apart from the other side; -1: before that; 0: its journal does not tell. */
 function promotedAt(view: ClusterView, host: HostState): number {
   const { events } = host;
-  const promoted = lastLine(events, /role\( \w+ -> Primary \)/);
+  const promoted = lastLine(events, changed('role', { to: ['Primary'] }));
   if (promoted === undefined) return 0;
   const wasBefore = view
     .others(host)

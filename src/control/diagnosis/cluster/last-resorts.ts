@@ -2,9 +2,8 @@
 import { DiskState, ReplicationState } from '../../contract/states';
 import { drbdadm, drbdsetup, inTurn, onConnection } from '../commands';
 import { type Case, changedHere, listed } from '../finding';
-import { isLater, lastLine, lastRequest } from '../history';
+import { fencingEnded, isLater, lastLine, lastRequest, LOST } from '../history';
 import { caseOf, type HostState } from '../host-state';
-import { LOST } from '../not-connected';
 import { unfencedPeers } from '../promotion';
 import { diskRemedy } from '../refusal-words';
 import { deviceRefusal } from '../refusals';
@@ -118,7 +117,7 @@ function wasPromotedAlone({ events }: Case): boolean {
   return (
     isLater(events, promotion, lastLine(events, LOST)) &&
     isLater(events, promotion, lastRequest(events, ['primary'], false)) &&
-    isLater(events, lastLine(events, /fence-peer exit code 5 /), lastLine(events, LOST))
+    isLater(events, lastLine(events, fencingEnded(5)), lastLine(events, LOST))
   );
 }
 

@@ -107,7 +107,9 @@ export abstract class VerifyTally {
     const timing = `total ${seconds} sec; paused 0 sec; ${rate} K/sec`;
     logLine(peerDevice, 'info', `Online verify done${how} (${timing})`);
     if (this.found === 0) return;
-    logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`);
+    logLine(peerDevice, 'alert', `Online verify found ${this.found} 4k blocks out of sync!`, {
+      kind: 'differences-found',
+    });
     runHelper('out-of-sync', peerDevice);
   }
 }

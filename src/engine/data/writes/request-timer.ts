@@ -62,7 +62,10 @@ const oldestRead = (connection: Connection): number =>
     .filter(({ peerDevice }) => peerDevice?.connection === connection)
     .reduce((oldest, { submittedAt }) => Math.min(oldest, submittedAt), Infinity);
 function giveUp(connection: Connection, text: string): number {
-  connection.resource.host.reportPeerFault(peerFault(connection, 'no-answer', text, 'warning'));
+  connection.resource.host.reportPeerFault({
+    ...peerFault(connection, 'no-answer', text, 'warning'),
+    event: { kind: 'request-timeout' },
+  });
   setState(connection, { cstate: ConnectionState.Timeout }, { hard: true, tag: 'timeout' });
   return Infinity;
 }
