@@ -59,6 +59,8 @@ export function whyNotTo(answers: ClusterAnswers, node: string): string | undefi
       : `${node} could not be asked: ${problem}`;
   if (state.duties?.isDrained === true) return `${node} is drained; 'udrbd undrain ${node}' ends that`;
   if (state.resource === undefined) return `it is not up on ${node}`;
+  if (state.duties === undefined && wantedBy(answers) !== undefined)
+    return `${node} lacks its configuration, or runs an earlier release of udrbd`;
   if (!wantsDisk(state)) return `${node} has no disk`;
   if (!isUpToDate(state)) return `the disk of ${node} is not UpToDate`;
   if (state.resource.devices.some(({ info }) => !info.hasQuorum)) return `${node} has no quorum`;

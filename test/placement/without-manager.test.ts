@@ -1,9 +1,12 @@
 /** `status`, `move` and `drain` on real daemons, with a file system that `init --mount` has made. */
 import fs from 'node:fs';
 import { testWith } from '../e2e/device-lab';
+import { mountsFileSystems } from '../mount-turns';
 import { Running } from '../running';
 import { machinesWithSsh, typed } from '../udrbd/over-ssh';
 import { until } from '../until';
+
+mountsFileSystems();
 
 testWith('moves', ['mkfs.btrfs'])('a btrfs moves, unless a process holds it; a node is drained', async () => {
   const machines = await machinesWithSsh();
@@ -34,6 +37,26 @@ testWith('moves', ['mkfs.btrfs'])('a btrfs moves, unless a process holds it; a n
     });
     holder.child.kill();
     await holder.status;
+
+    // As a container would. It keeps no mount of another test.
+    const script = `findmnt -rn -o TARGET,SOURCE | while read -r t s; do
+      case $s in */drbd[0-9]* | /dev/loop*) [ "$t" = "$0" ] || umount -l "$t" ;; esac; done; echo ready; exec sleep 300`;
+    holder = new Running(['unshare', '--mount', '--propagation=private', 'sh', '-c', script, srv]);
+    await until('the mount is copied', () => holder?.stdout.includes('ready') === true);
+    expect((await udrbd('move r0 b')).output).toMatch(
+      new RegExp(
+        `\\(pid ${holder.child.pid}, .*mount namespace \\d+\\) has it mounted on ${srv}\\.[^]*It is back on a\\.`,
+      ),
+    );
+    holder.child.kill();
+    await holder.status;
+
+    expect(
+      await machines.on('b', 'env', '__DRBD_NODE__=renamed', 'drbdadm', 'why', '--check', 'r0'),
+    ).toMatchObject({
+      status: 1,
+      stdout: expect.stringContaining('host name is not in the configuration'),
+    });
 
     expect(await must('drain a')).toContain('a is drained, and can be switched off safely');
     expect([await primaries(), fs.readFileSync(`${srv}/file`, 'utf8')]).toEqual([['b'], 'from before']);

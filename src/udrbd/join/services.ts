@@ -122,10 +122,15 @@ function scrubActions({ name, scrub }: Cluster): Action[] {
 }
 
 /** The manager starts them from now on. Where the resource is in use, it has done so. */
-function handOver(joining: Joining, isPrimary: boolean): Action[] {
-  const { mount, services } = joining.cluster;
-  const isInUse = mount === undefined ? isPrimary : isMountedHere(joining);
-  const taken = services.filter((unit) => (!isInUse && isActive(unit)) || isEnabled(unit));
+function handOver(joining: Joining): Action[] {
+  const { name, mount, services } = joining.cluster;
+  // In this order: the manager may promote this node and start them at any moment.
+  const active = services.filter(isActive);
+  const isInUse =
+    mount === undefined
+      ? active.length > 0 && ask('drbdsetup', 'role', name) === 'Primary'
+      : isMountedHere(joining);
+  const taken = services.filter((unit) => (!isInUse && active.includes(unit)) || isEnabled(unit));
   return [
     ...(mount === undefined
       ? []
@@ -144,10 +149,7 @@ function protectMountPoint({ cluster, me, leader, isByHand }: Joining, { isStart
 }
 
 /** What is to be done once the resource is up. */
-export function planServices(
-  joining: Joining,
-  stage: Stage & { isMoved: boolean; isPrimary: boolean },
-): Action[] {
+export function planServices(joining: Joining, stage: Stage & { isMoved: boolean }): Action[] {
   const { cluster, me } = joining;
   const { name, manager } = cluster;
   checkNeeds(joining);
@@ -158,7 +160,7 @@ export function planServices(
     ...backupActions(joining),
     ...notifyActions(cluster),
     // A tiebreaker runs no services; Pacemaker needs its vote as well.
-    ...(me.disk === undefined ? [] : handOver(joining, stage.isPrimary)),
+    ...(me.disk === undefined ? [] : handOver(joining)),
     ...protectMountPoint(joining, stage),
     ...(manager === 'pacemaker' ? planPacemaker(joining, stage) : []),
     ...(manager === 'reactor' && me.disk !== undefined ? planReactor(joining) : []),

@@ -63,7 +63,7 @@ export async function planSetUp(
   const mark = besides(installation.target, UNFINISHED);
   const wasInterrupted = fs.existsSync(mark);
   const isStarting = before === undefined || isMoved || wasInterrupted;
-  const services = planServices(joining, { isStarting, isMoved, isPrimary: state?.isPrimary === true });
+  const services = planServices(joining, { isStarting, isMoved });
   const hold = holdOn(joining, { isStarting, isUp: state !== undefined });
   const otherTls = peersWithOtherTls(joining, state);
   const changesKey = changesCorosyncKey(cluster, installation.installed?.cluster);
