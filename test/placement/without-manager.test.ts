@@ -11,13 +11,25 @@ mountsFileSystems();
 testWith('moves', ['mkfs.btrfs'])('a btrfs moves, unless a process holds it; a node is drained', async () => {
   const machines = await machinesWithSsh();
   machines.settings = { UDRBD_BLOCK_DEVICES: 'yes' };
-  const srv = machines.file('srv');
+  // A name that DROP_MOUNTS knows.
+  const srv = machines.file('udrbd-dev-0/mnt');
   const udrbd = (line: string) => machines.on('a', 'env', ...typed(line));
   const must = (line: string) => machines.must('a', 'env', ...typed(line));
   const primaries = async () => JSON.parse(await must('status --json')).resources[0].primaries;
+  // A test that runs beside this one may have a copy of the mount for a while, as a container would.
+  const whenFree = async (line: string): Promise<string> => {
+    let output = '';
+    await until(
+      () => output,
+      async () => !/held open by/.test((output = (await udrbd(line)).output)),
+      120_000,
+    );
+    return output;
+  };
   let holder: Running | undefined;
   try {
-    for (const folder of ['dev-a', 'dev-b', 'srv']) fs.mkdirSync(machines.file(folder));
+    for (const folder of ['dev-a', 'dev-b', 'udrbd-dev-0/mnt'])
+      fs.mkdirSync(machines.file(folder), { recursive: true });
     fs.writeFileSync(`${srv}/file`, 'from before');
     await machines.init(
       'ab',
@@ -58,7 +70,7 @@ testWith('moves', ['mkfs.btrfs'])('a btrfs moves, unless a process holds it; a n
       stdout: expect.stringContaining('host name is not in the configuration'),
     });
 
-    expect(await must('drain a')).toContain('a is drained, and can be switched off safely');
+    expect(await whenFree('drain a')).toContain('a is drained, and can be switched off safely');
     expect([await primaries(), fs.readFileSync(`${srv}/file`, 'utf8')]).toEqual([['b'], 'from before']);
     expect(await udrbd('drain b')).toMatchObject({
       status: 1,
@@ -71,7 +83,7 @@ testWith('moves', ['mkfs.btrfs'])('a btrfs moves, unless a process holds it; a n
       status: 1,
       output: expect.stringContaining('CRITICAL r0: not mounted'),
     });
-    await must('move r0 a');
+    expect(await whenFree('move r0 a')).toContain('r0 runs on a.');
     expect(await primaries()).toEqual(['a']);
   } finally {
     holder?.child.kill();
