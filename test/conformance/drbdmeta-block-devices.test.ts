@@ -3,7 +3,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { REFERENCE } from '../drbdmeta/compare-with-reference';
+import { forgetLastKnown, REFERENCE, REFERENCE_DEVICE } from '../drbdmeta/compare-with-reference';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
 import { withPrograms } from '../programs';
 
@@ -29,6 +29,7 @@ const scratch = new ScratchHost();
 const attached: string[] = [];
 afterAll(() => {
   for (const device of attached) spawnSync('losetup', ['-d', device]);
+  forgetLastKnown();
   scratch.remove();
 });
 
@@ -60,7 +61,7 @@ onLoop.each([
   let compared = 0;
   const both = async (...words: string[]) => {
     const here = await runHere(scratch, ['--force', '-', 'v09', ours, index, ...words]);
-    const there = reference('--force', '-', 'v09', theirs, index, ...words);
+    const there = reference('--force', REFERENCE_DEVICE, 'v09', theirs, index, ...words);
     const said = `${words.join(' ')}: ${here.stderr}; the reference: ${there.stderr}`;
     expect(`${said} (exit ${here.status})`).toBe(`${said} (exit ${there.status})`);
     expect([words, content(names[0]).equals(content(names[1]))]).toEqual([words, true]);
@@ -75,7 +76,7 @@ onLoop.each([
   await both('apply-al');
   await both('invalidate');
   // Crossed: each dumps and restores the other's device.
-  const dumpOfOurs = reference('-', 'v09', ours, index, 'dump-md');
+  const dumpOfOurs = reference(REFERENCE_DEVICE, 'v09', ours, index, 'dump-md');
   const dumpOfTheirs = await runHere(scratch, ['-', 'v09', theirs, index, 'dump-md']);
   expect([dumpOfOurs.status, dumpOfTheirs.status]).toEqual([0, 0]);
   expect(sameDump(dumpOfOurs.stdout)).toBe(sameDump(dumpOfTheirs.stdout));
@@ -122,7 +123,7 @@ onLoop('a device that somebody holds exclusively is only touched on demand', asy
       [['dstate'], ['--force']],
     ] as const) {
       const here = await runHere(scratch, [...force, '-', 'v09', device, 'internal', ...words]);
-      const there = reference(...force, '-', 'v09', device, 'internal', ...words);
+      const there = reference(...force, REFERENCE_DEVICE, 'v09', device, 'internal', ...words);
       expect([words, force, here.status, here.stdout, here.stderr]).toEqual([
         words,
         force,

@@ -30,7 +30,7 @@ export function referenceMissing(): string | undefined {
  * The reference keeps one last-known size for all devices without a minor; tests that run at the same time would meet
  * there. Only root may lock a minor, but others cannot write that file either.
  */
-const REFERENCE_DEVICE = process.getuid?.() === 0 ? String(100_000 + (process.pid % 800_000)) : '-';
+export const REFERENCE_DEVICE = process.getuid?.() === 0 ? String(100_000 + (process.pid % 800_000)) : '-';
 
 /** Removes what the reference remembers of the device of the last image. */
 export function forgetLastKnown(): void {
