@@ -51,7 +51,7 @@ const newDisk = (lab: QuickLab): Promise<string> =>
 const LOSES_QUORUM = /quorum\( yes -> no/;
 
 const first = new QuickLab({ hosts: 3, clients: 1, option });
-scene('a new disk takes the quorum of a degraded cluster until it is connected', first, async (lab) => {
+scene('a new disk costs a degraded cluster no quorum', first, async (lab) => {
   await degrade(lab);
   await newDisk(lab);
   const joined = ['alpha.quorum=true', 'delta.quorum=true', 'gamma.quorum=true', 'gamma.disk=UpToDate'];
@@ -61,7 +61,7 @@ scene('a new disk takes the quorum of a degraded cluster until it is connected',
     gamma: true,
     delta: true,
   });
-  for (const host of ['alpha', 'delta']) expect(lab.log(host)).toMatch(LOSES_QUORUM);
+  for (const host of ['alpha', 'delta']) expect(lab.log(host)).not.toMatch(LOSES_QUORUM);
   await reunite(lab);
 });
 scene('a new host without a disk takes no quorum, and gives none to who is alone', first, async (lab) => {
@@ -79,22 +79,17 @@ scene('a new host without a disk takes no quorum, and gives none to who is alone
 });
 
 const second = new QuickLab({ hosts: 3, clients: 1, option });
-scene(
-  'a new disk on a host that kept its vote gives quorum to the equal disk that it reaches',
-  second,
-  async (lab) => {
-    await degrade(lab);
-    await newDisk(lab);
-    const joined = ['beta.quorum=true', 'gamma.quorum=true', 'gamma.disk=UpToDate', 'alpha.quorum=false'];
-    expect(await join(lab, ['alpha', 'delta'], ...joined)).toEqual({
-      alpha: false,
-      beta: true,
-      gamma: true,
-      delta: false,
-    });
-    await reunite(lab);
-  },
-);
+scene('a new disk gives no quorum to the equal disk that it reaches', second, async (lab) => {
+  await degrade(lab);
+  await newDisk(lab);
+  expect(await join(lab, ['alpha', 'delta'], 'gamma.beta.connection=Connected')).toEqual({
+    alpha: true,
+    beta: false,
+    gamma: false,
+    delta: true,
+  });
+  await reunite(lab);
+});
 scene('a new host without a disk gets the quorum of those it can reach', second, async (lab) => {
   await degrade(lab);
   lab.giveUpDisk('gamma');

@@ -111,6 +111,8 @@ test('the table is consistent: no overlaps, no gaps outside structures, every nu
     0x7506,
     0x7507,
     0x7508,
+    0x7509,
+    0x750a,
     0xfff1,
     0xfff2,
     0xfffe,
