@@ -113,6 +113,7 @@ onMachine.each(LAYOUTS)(
         expect(writer.failure).toBeUndefined();
       };
       await play(lab, steps, goesOn).finally(() => writer.stop());
+      await lab.untilSays('on alpha "$NEW/drbdsetup" status', /tls:yes[^]*tls:yes/);
       await lab.sh('umount mnt');
       await lab.untilSays('on beta drbdadm status', /^r0 role:Secondary(?![^]*Primary)/);
       await lab.sh('e2fsck -fn $B && cmp $A $B');
