@@ -34,6 +34,8 @@ function optionsFor({ series, text }: GraphProps, width: number): uPlot.Options 
         label,
         stroke: colour(label),
         width: 2,
+        // A value between two gaps has no line.
+        points: { show: true, size: 4, width: 0, fill: colour(label) },
         value: (_: uPlot, value: number | null) => (value === null ? '–' : text(value)),
       })),
     ],

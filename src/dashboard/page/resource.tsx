@@ -11,7 +11,7 @@ import { Graph } from './graph';
 const CopyRow = ({ copy: { host, role, disk, resync } }: { copy: Copy }): VNode => (
   <tr>
     <td>{host}</td>
-    <td>{role}</td>
+    <td class="word">{role}</td>
     <td>
       {disk}
       {resync && (
