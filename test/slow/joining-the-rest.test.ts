@@ -14,6 +14,7 @@ async function degrade(lab: QuickLab): Promise<void> {
   await lab.on('gamma', 'down', 'r0');
   for (const host of members)
     for (const command of ['disconnect', 'del-peer', 'forget-peer']) await lab.peer(host, command, 'gamma');
+  for (const host of members) await lab.untilLogged(host, /Voters by node id: disks 0 1; diskless 3$/m);
   await lab.do('partition', 'beta', '/', 'alpha', 'delta');
   await lab.until('alpha.beta.connection=Connecting', 'delta.beta.connection=Connecting');
   await lab.until('beta.quorum=false', 'alpha.quorum=true', 'delta.quorum=true');
