@@ -58,9 +58,13 @@ export class ConfigFiles {
     this.applied.delete(node);
   }
 
-  /** Gives the node the newest file. */
-  install(node: ManagedNode): Members {
-    const members = this.wanted ?? new Map();
+  /** A node that could not give up its disk gets its former file back: that disk is still in use. */
+  takeBack(node: ManagedNode): void {
+    const former = this.applied.get(node);
+    if (former?.get(node.index) === true) this.install(node, former);
+  }
+  /** Gives the node a file, by default the newest. */
+  install(node: ManagedNode, members: Members = this.wanted ?? new Map()): Members {
     this.installed.set(node, members);
     node.layout = this.layoutFor(node.layout, node.index, members);
     return members;

@@ -84,7 +84,10 @@ function adjustTo(node: ManagedNode, wanted: Members): void {
       if (files.stale.length === 0)
         for (const one of nodes) one.awaitsAdjust ||= one.peers.some((peer) => one.standsAlone(peer));
     });
-  node.run(changedSettings(node, wanted), (reply) => isDone(reply) && node.adjust(forgetAll));
+  node.run(changedSettings(node, wanted), (reply) => {
+    if (isDone(reply)) node.adjust(forgetAll);
+    else if (node.layout.diskless && node.diskIsUpToDate) files.takeBack(node);
+  });
 }
 
 /** The order that `udrbd apply` and LINSTOR keep: nodes leave first, and a disk appears only when the connected peers expect it. */
