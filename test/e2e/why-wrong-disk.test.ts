@@ -50,8 +50,8 @@ test('why names a missing disk and one of another resource, although the host sh
   expect(await why()).toContain('The configured disk cannot be read');
 
   fs.copyFileSync(foreign, disk);
-  await expect(drbdadm(0, 'attach', 'r0')).rejects.toThrow('(150)');
-  expect(await why()).toContain('disk has unrelated data');
+  await expect(drbdadm(0, 'attach', 'r0')).rejects.toThrow('(162)');
+  expect(await why()).toContain('is the disk of resource other');
 
   fs.renameSync(`${disk}.good`, disk);
   await drbdadm(0, 'adjust', 'r0');
