@@ -1,9 +1,10 @@
 /*
  * Memory that direct I/O accepts. WebAssembly memory starts at a page boundary, which no Buffer promises.
  */
-import { type WasmMemory } from '../metadata/dump-kernel';
 
-declare const WebAssembly: { readonly Memory: new (size: { initial: number }) => WasmMemory };
+declare const WebAssembly: {
+  readonly Memory: new (size: { initial: number }) => { readonly buffer: ArrayBuffer };
+};
 
 const WASM_PAGE = 65536;
 const PAGE = 4096;
@@ -22,18 +23,14 @@ export function isPageAligned(bytes: Uint8Array): boolean {
 
 /** Several buffers in one memory. What is never touched takes no memory. */
 export class PageMemory {
-  /** Undefined where there is no WebAssembly; buffers are then not aligned. */
-  readonly memory: WasmMemory | undefined;
   private readonly buffer: ArrayBuffer;
-  private used: number;
+  private used = 0;
 
-  /** Room for `bytes` in all, rounded up to pages, and for `scratch` bytes at address 0. */
-  constructor(bytes: number, scratch = 0) {
-    const pages = Math.ceil((bytes + scratch + PAGE) / WASM_PAGE);
-    this.used = scratch;
+  /** Room for `bytes` in all, rounded up to pages. */
+  constructor(bytes: number) {
+    const pages = Math.ceil((bytes + PAGE) / WASM_PAGE);
     try {
-      this.memory = new WebAssembly.Memory({ initial: pages });
-      this.buffer = this.memory.buffer;
+      this.buffer = new WebAssembly.Memory({ initial: pages }).buffer;
       pageMemory.add(this.buffer);
     } catch {
       this.buffer = new ArrayBuffer(pages * WASM_PAGE);

@@ -3,7 +3,7 @@
  * the others wait, in memory as long as they are few, else in a temporary file.
  */
 import { BitmapSlotPrinter, wordsOfSlot } from '../metadata/dump-bitmap';
-import { OUTPUT_BYTES, type DumpWriter } from '../metadata/dump-writer';
+import { type DumpWriter } from '../metadata/dump-writer';
 import { type MetaData } from './open-meta-data';
 import { SegmentStore } from './segment-store';
 import { SlotReader } from './slot-reader';
@@ -27,8 +27,7 @@ export async function dumpBitmaps(
       slot === maxPeers - 1,
     );
   };
-  const reader = new SlotReader(md, areaBytes, OUTPUT_BYTES);
-  reader.onKernel = (kernel, memory) => writer.accelerate(kernel, memory.take(OUTPUT_BYTES));
+  const reader = new SlotReader(md, areaBytes);
   const store = new SegmentStore(reader.memory);
   try {
     let current = printer(0);

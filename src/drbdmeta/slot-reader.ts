@@ -3,7 +3,6 @@
  * apart.
  */
 import { wordsPerBuffer, type SlotSegment } from '../metadata/dump-bitmap';
-import { dumpKernel, type DumpKernel } from '../metadata/dump-kernel';
 import { PageMemory } from './aligned-buffer';
 import { type MetaData } from './open-meta-data';
 import { STORE_BYTES } from './segment-store';
@@ -11,25 +10,16 @@ import { STORE_BYTES } from './segment-store';
 /** The words of a segment are only valid during the call. */
 export type TakeSegment = (slot: number, segment: SlotSegment) => void;
 
-/** Bytes at address 0 that the kernel may use. */
-const SCRATCH = 64;
-/** Smaller bitmaps are done before the kernel is compiled. */
-const KERNEL_BYTES = 1 << 20;
-
 export class SlotReader {
   readonly memory: PageMemory;
-  /** Called once, before the first segment that is not uniform, if there is a kernel and enough to do for it. */
-  onKernel: ((kernel: DumpKernel, memory: PageMemory) => void) | undefined;
-  private kernel: DumpKernel | undefined;
   private slots: readonly Uint32Array[] | undefined;
   private readonly maxPeers: number;
   private readonly bufferBytes: number;
 
-  /** `areaBytes` of the bitmap mean anything; the caller needs another `extraBytes` of memory. */
+  /** `areaBytes` of the bitmap mean anything. */
   constructor(
     private readonly md: MetaData,
     private readonly areaBytes: number,
-    extraBytes = 0,
   ) {
     this.maxPeers = md.record.bmMaxPeers;
     const step = wordsPerBuffer(this.maxPeers) * this.maxPeers * 4;
@@ -37,7 +27,7 @@ export class SlotReader {
     const buffers = 3 * (this.bufferBytes + 8192) + 2 * 4096 * this.maxPeers;
     // Kept segments, each on pages of its own, and one that comes back from the file.
     const kept = Math.min(STORE_BYTES, areaBytes) + 2 ** 20 + this.bufferBytes / this.maxPeers;
-    this.memory = new PageMemory(buffers + kept + extraBytes, SCRATCH);
+    this.memory = new PageMemory(buffers + kept);
   }
 
   async run(take: TakeSegment): Promise<void> {
@@ -77,7 +67,6 @@ export class SlotReader {
   /** A turn's words of every slot are still in the cache when the next slot's are picked from among them. */
   private separate(words: Uint32Array): readonly Uint32Array[] {
     const { maxPeers } = this;
-    this.startKernel();
     if (maxPeers === 1) return [words];
     const slots = (this.slots ??= this.slotBuffers());
     for (let start = 0; start * maxPeers < words.length; start += TURN) {
@@ -86,8 +75,7 @@ export class SlotReader {
         const count = Math.min(TURN, Math.ceil((words.length - from) / maxPeers));
         const out = slots[slot];
         if (out === undefined || count <= 0) continue;
-        if (this.kernel === undefined) copyStrided(words, from, maxPeers, count, out, start);
-        else this.kernel.pick(words.byteOffset + 4 * from, maxPeers, count, out.byteOffset + 4 * start);
+        copyStrided(words, from, maxPeers, count, out, start);
       }
     }
     return slots;
@@ -99,14 +87,6 @@ export class SlotReader {
       const bytes = this.memory.take(4 * length);
       return new Uint32Array(bytes.buffer, bytes.byteOffset, length);
     });
-  }
-
-  private startKernel(): void {
-    const { onKernel, memory } = this;
-    this.onKernel = undefined;
-    if (onKernel === undefined || memory.memory === undefined || this.areaBytes < KERNEL_BYTES) return;
-    this.kernel = dumpKernel(memory.memory);
-    if (this.kernel !== undefined) onKernel(this.kernel, memory);
   }
 }
 

@@ -1,11 +1,10 @@
 /*
  * Collects dump text as bytes and hands it on in large pieces; hexadecimal words are written without making strings.
  */
-import { LINE_ROOM, type DumpKernel } from './dump-kernel';
 
 const PIECE = 1 << 17;
-/** Bytes of an output buffer for accelerate(). */
-export const OUTPUT_BYTES = PIECE + LINE_ROOM;
+/** The most that a line and its mark take. */
+const LINE_ROOM = 128;
 /** The four upper-case digits of every 16-bit value as one little endian word of text. */
 function makeDigits(): Uint32Array {
   const digits = '0123456789ABCDEF';
@@ -39,55 +38,12 @@ function countDigits(value: number): number {
 }
 
 export class DumpWriter {
-  private bytes = new Uint8Array(OUTPUT_BYTES);
-  private view = new DataView(this.bytes.buffer);
+  private readonly bytes = new Uint8Array(PIECE + LINE_ROOM);
+  private readonly view = new DataView(this.bytes.buffer);
   private length = 0;
-  /** Where `bytes` are in its memory, too. */
-  private kernel: DumpKernel | undefined;
 
   /** `flush` gets pieces that are only valid during the call. */
   constructor(private readonly flush: (bytes: Uint8Array) => void) {}
-
-  /** From now on text is made in `output` (OUTPUT_BYTES of the kernel's memory), fast from words in the same memory. */
-  accelerate(kernel: DumpKernel, output: Uint8Array<ArrayBuffer>): void {
-    this.end();
-    this.bytes = output;
-    this.view = new DataView(output.buffer, output.byteOffset, output.length);
-    this.kernel = kernel;
-  }
-
-  /**
-   * Writes the lines and marks from words[from] to words[end - 1] as far as the kernel can, and returns how far that is.
-   * words[from] is word `position` of its slot, a multiple of 8.
-   */
-  fastLines(words: Uint32Array, from: number, end: number, position: number, maxPeers: number): number {
-    const { kernel, bytes } = this;
-    if (kernel === undefined || words.buffer !== bytes.buffer) return from;
-    let k = from;
-    do {
-      if (this.length >= PIECE) this.end();
-      const at = position + k - from;
-      const result = kernel.lines(
-        words.byteOffset + 4 * k,
-        end - k,
-        bytes.byteOffset + this.length,
-        bytes.byteOffset + PIECE - 1,
-        (maxPeers * (at / 8)) % 8,
-        (128 * at * maxPeers) % 2 ** 39,
-        maxPeers,
-      );
-      k += Math.floor(result / 2 ** 32);
-      this.length = (result % 2 ** 32) - bytes.byteOffset;
-    } while (this.length >= PIECE);
-    return k;
-  }
-
-  /** Bits set in an even number of words. */
-  countBits(words: Uint32Array): number | undefined {
-    if (this.kernel === undefined || words.buffer !== this.bytes.buffer || words.length % 2 !== 0)
-      return undefined;
-    return this.kernel.bits(words.byteOffset, words.length);
-  }
 
   /** ASCII (or latin1) text. */
   text(text: string): void {
