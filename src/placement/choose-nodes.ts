@@ -87,6 +87,11 @@ export function whyNeeded(answers: ClusterAnswers, node: string): string | undef
   );
   const good = staying.filter(isUpToDate).length;
   if (good === 0) return 'no other node has an UpToDate disk';
+  const areVotersPending = staying.some(({ facts }) =>
+    facts?.volumes.some(({ pendingVoters = [] }) => pendingVoters.length > 0),
+  );
+  if (areVotersPending)
+    return "a node that was added or removed does not count for quorum as configured yet: 'drbdadm why' says what is missing";
   const { disks, diskless } = layoutOf(answers);
   const { quorum, 'quorum-minimum-redundancy': redundancy } = running.options;
   const needed = (option: string | number = 'off'): number =>

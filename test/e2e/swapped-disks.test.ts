@@ -8,12 +8,11 @@ let cluster: Cluster;
 let folder: string;
 const file = (name: string) => path.join(folder, name);
 
-/** Each resource is [name, disk, secret]. Their peer never comes. */
-function configure(...resources: [string, string, string?][]) {
+/** Each resource is [name, disk]. Their peer never comes. */
+function configure(...resources: [string, string][]) {
   const { name: here } = cluster.host(0);
   const text = resources.map(
-    ([name, disk, secret = `secret of ${disk}`], index) => `resource ${name} {
-      net { cram-hmac-alg sha256; shared-secret "${secret}"; }
+    ([name, disk], index) => `resource ${name} {
       device minor ${index + 1}; disk ${file(disk)}; meta-disk internal;
       on ${here} { node-id 0; address 127.0.0.1:${7790 + index}; }
       on other { node-id 1; address 127.0.0.2:${7790 + index}; }
@@ -68,7 +67,7 @@ test('swapped disks are refused after a restart, and attach once they are back',
 
 test('the command in the refusal gives a resource the disk of another one', async () => {
   await downAll();
-  configure(['db', 'two', 'secret of one']);
+  configure(['db', 'two']);
   const refusal = await attach('db', 1);
   expect(refusal).toMatchObject(refusedAs('web'));
   await cluster.run(0, 'sh', '-c', /`(rm .*?)`/.exec(refusal.stderr)?.[1] ?? 'false');
@@ -86,20 +85,17 @@ test('a resource is renamed while it is down, and back', async () => {
 test('a resource that was renamed while up takes its own disk, and no other', async () => {
   await cluster.run(0, 'drbdsetup', 'rename-resource', 'db', 'shop');
   await downAll();
-  configure(['shop', 'two', 'secret of one']);
+  configure(['shop', 'two']);
   expect(await attach('shop', 1)).toMatchObject(refusedAs('web'));
   await downAll();
   configure(['shop', 'one']);
   expect(await attach('shop', 1)).toMatchObject(ATTACHED);
 });
 
-test('a clone comes up as a new resource, and again under that name after it was deleted', async () => {
-  for (const [source, secret] of [
-    ['one', 'first'],
-    ['two', 'second'],
-  ] as const) {
-    fs.copyFileSync(file(source), file('copy'));
-    configure(['db', 'one'], ['web', 'two'], ['clone', 'copy', secret]);
+test("LINSTOR's clone comes up as a new resource, and again under that name after it was deleted", async () => {
+  for (const source of ['one', 'two']) {
+    fs.copyFileSync(file(source), file('clone_00000'));
+    configure(['db', 'one'], ['web', 'two'], ['clone', 'clone_00000']);
     expect(await attach('clone', 3)).toMatchObject(ATTACHED);
     await cluster.run(0, 'drbdsetup', 'down', 'clone');
   }

@@ -34,6 +34,11 @@ test('spread makes the numbers even with the fewest moves', () => {
 
 test.each<[string, (answers: Sample) => unknown, RegExp]>([
   ['is lost', (answers) => silence(answers, 'n3'), /no quorum: 1 of 3/],
+  [
+    'still counts a removed node',
+    (answers) => (answers.hosts[2].facts = { volumes: [{ pendingVoters: [3] }] }),
+    /does not count/,
+  ],
   ['is drained', (answers) => (answers.hosts[2].duties.isDrained = true), /no quorum/],
   [
     'is resyncing',

@@ -2,14 +2,13 @@
  * The engine's port for the disks that this host has attached before: one small file for each volume. A file that is missing or
  * cannot be read makes the volume a new one, which takes any disk.
  */
-import { hash } from 'node:crypto';
 import fs from 'node:fs/promises';
 import path from 'node:path';
 import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
 import { shellWord } from '../../control/program/shell';
 import { volumeFileStem } from '../../control/votes/vote-files';
 import { type Host } from '../../engine/host';
-import { type Device, type Resource } from '../../engine/model/objects';
+import { type Device } from '../../engine/model/objects';
 import { type KnownDisks } from '../../engine/ports';
 import { type DiskLabel } from '../../metadata/disk-label';
 import { inTime } from '../block-device/in-time';
@@ -20,27 +19,17 @@ type Respond = (reply: ControlReply) => void;
 interface KnownDisk {
   readonly label: DiskLabel;
   readonly disk: string;
-  /** Digests of the shared secrets. LINSTOR deletes a resource by `down` alone; its next one of that name has a new secret. */
-  readonly secrets: readonly string[];
 }
 
 /** Milliseconds: that a command waits for the folder; between two looks for disks that are gone. */
 const [PATIENCE, SWEEP_EVERY] = [2000, 3_600_000];
-const CHANGE_A_RECORD = new Set(['attach', 'new-peer', 'net-options', 'rename-resource']);
 
 const fileName = (resource: string, volume: number): string => `${volumeFileStem(resource, volume)}.disk`;
-const secretsOf = ({ connections }: Resource): string[] => [
-  ...new Set(
-    connections.flatMap(({ options }) =>
-      options.sharedSecret ? [hash('sha256', options.sharedSecret)] : [],
-    ),
-  ),
-];
 
 function parse(text: string | undefined): KnownDisk | undefined {
-  const { label, disk, secrets } = JSON.parse(text ?? '{}');
-  const isValid = typeof label?.resource === 'string' && typeof disk === 'string' && Array.isArray(secrets);
-  return isValid ? { label, disk, secrets } : undefined;
+  const { label, disk } = JSON.parse(text ?? '{}');
+  const isValid = typeof label?.resource === 'string' && typeof disk === 'string';
+  return isValid ? { label, disk } : undefined;
 }
 
 export class HostDisks implements KnownDisks {
@@ -60,10 +49,7 @@ export class HostDisks implements KnownDisks {
   }
 
   labelOf(name: string, volume: number): DiskLabel | undefined {
-    const [known, resource] = [this.known.get(fileName(name, volume)), this.host().resources.get(name)];
-    const secrets = resource === undefined ? [] : secretsOf(resource);
-    const isMadeAnew = secrets.length > 0 && !secrets.some((one) => known?.secrets.includes(one));
-    return isMadeAnew ? undefined : known?.label;
+    return this.known.get(fileName(name, volume))?.label;
   }
   howToAdopt(resource: string, volume: number): string {
     const file = path.join(this.folder.path, fileName(resource, volume));
@@ -72,10 +58,10 @@ export class HostDisks implements KnownDisks {
 
   /** `ask` hands the request to the engine. The answer waits for the files, so that a reboot finds them. */
   attend(request: ControlRequest, respond: Respond, ask: (answer: Respond) => void): void {
-    if (!CHANGE_A_RECORD.has(request.command)) return ask(respond);
+    if (request.command !== 'attach' && request.command !== 'rename-resource') return ask(respond);
     const device = request.command === 'attach' ? this.host().minors.get(request.minor) : undefined;
     const resource =
-      'resource' in request ? this.host().resources.get(request.resource ?? '') : device?.resource;
+      request.command === 'attach' ? device?.resource : this.host().resources.get(request.resource);
     const answer: Respond = (reply) =>
       void this.rememberAll(resource?.devices ?? []).then(() => respond(reply));
     if (device === undefined) return ask(answer);
@@ -108,7 +94,6 @@ export class HostDisks implements KnownDisks {
     const known = {
       label: backing.superblock.label,
       disk: backing.metaDisk.path,
-      secrets: secretsOf(resource),
     };
     const [name, former] = [fileName(resource.name, vnr), this.files.get(device)];
     const before = this.known.get(name) ?? (await this.read(name));

@@ -28,7 +28,7 @@ test('a disk that has become shorter says so when it is read', async () => {
   const { log, lines } = errorLog();
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-disk-'));
   const file = path.join(folder, 'disk');
-  fs.writeFileSync(file, new Uint8Array(65536));
+  fs.writeFileSync(file, new Uint8Array(65536), { mode: 0o600 });
   const disk = await mustOpen(new FileDisks(new InputQueue(throwing), log), file);
   fs.truncateSync(file, 4096);
   expect(await diskDone((w) => disk.read(8192, new Uint8Array(4096), w))).toBe(Errno.EIO);

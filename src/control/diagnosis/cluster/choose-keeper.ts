@@ -8,6 +8,7 @@ import {
   connectionTo,
   isPrimary,
   isSuspended,
+  wasRestored,
 } from './cluster-view';
 
 /** The hosts that have the newest data of their side. */
@@ -69,6 +70,10 @@ export function chooseKeeper(view: ClusterView): Choice | undefined {
     [
       'its disk is consistent',
       (host) => view.volumes.every((volume) => view.data(host, volume)?.isConsistent !== false),
+    ],
+    [
+      'the other side was restored from a snapshot',
+      (host) => !view.others(host).some((other) => wasRestored(host, other)),
     ],
     ['the other side has changed nothing', (host) => changed(host) > 0],
     ['it has quorum', ({ resource }) => resource?.devices.every(({ info }) => info.hasQuorum) === true],

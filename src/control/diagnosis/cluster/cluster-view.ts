@@ -50,6 +50,10 @@ export const detachedVolumes = (state: HostState): readonly number[] =>
     })
     .map(({ volume }) => volume);
 
+/** `witness` has seen later writes on that host's disk than the disk has. */
+export const wasRestored = (host: HostState, witness: HostState): boolean =>
+  refusalBetween(host, witness)?.kind === 'disk-set-back';
+
 export class ClusterView {
   readonly volumes: readonly number[];
 
@@ -102,7 +106,12 @@ export class ClusterView {
   }
   relation(one: HostState, other: HostState, volume: number): Relation | undefined {
     const [own, theirs] = [this.data(one, volume), this.data(other, volume)];
-    return own === undefined || theirs === undefined ? undefined : relationOf(own, theirs);
+    if (own === undefined || theirs === undefined) return undefined;
+    const relation = relationOf(own, theirs);
+    // A restored disk that was written to has the later UUID, and lacks the writes since its snapshot.
+    const [later, earlier] = relation === 'newer' ? [one, other] : [other, one];
+    const isOrdered = relation === 'newer' || relation === 'older';
+    return isOrdered && wasRestored(later, earlier) ? 'diverged' : relation;
   }
   /** The volumes in which the first one stands so to the second. */
   volumesWhere(one: HostState, other: HostState, ...relations: readonly Relation[]): readonly number[] {

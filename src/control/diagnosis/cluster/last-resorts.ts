@@ -16,6 +16,7 @@ import {
   isSuspended,
   type PlanStep,
   refusalBetween,
+  wasRestored,
 } from './cluster-view';
 import { blankVolumes, demote } from './harmless-steps';
 
@@ -85,9 +86,7 @@ export function acceptOlderData(view: ClusterView, gone: readonly string[]): rea
   );
   if (gone.length === 0) return [];
   if (older !== undefined) return force(view, older, gone);
-  const isSetBack = view.hosts.some((host) =>
-    view.others(host).some((peer) => refusalBetween(host, peer)?.kind === 'disk-set-back'),
-  );
+  const isSetBack = view.hosts.some((host) => view.others(host).some((peer) => wasRestored(host, peer)));
   return isSetBack ? view.hosts.flatMap((host) => forgetHosts(view, host, gone)) : [];
 }
 

@@ -1,14 +1,19 @@
 /** Whether an opened disk is this volume's own. Devices can swap their names at a boot (docs/disks.md). */
 import { ErrorCode } from '../../../control/contract/codes';
-import { type DiskLabel, isSameLabel, labelFor } from '../../../metadata/disk-label';
+import { isSameLabel, labelFor } from '../../../metadata/disk-label';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type AttachFailure } from '../../disk/open-backing';
 import { type Device } from '../../model/objects';
 
-/** Without peers nothing tells a resource from an earlier one of its name, so a copy of an attached disk is taken for a clone. */
-const isCloneWithoutPeers = ({ resource }: Device, { resource: name, volume }: DiskLabel): boolean =>
-  resource.connections.length === 0 &&
-  resource.host.resources.get(name)?.volume(volume)?.backing !== undefined;
+/**
+ * LINSTOR names each device after its resource and volume, so the names cannot swap. It deletes a resource by `down` alone, and may then
+ * restore another one's snapshot under the same name.
+ */
+const isNamedFor = ({ resource, vnr }: Device, { dataDisk }: BackingDevice): boolean =>
+  /^(?:Linstor-Crypt-)?(.*)_(\d{5})(?:\.img)?$/
+    .exec(dataDisk.path.split('/').at(-1) ?? '')
+    ?.slice(1)
+    .join() === [resource.name, String(vnr).padStart(5, '0')].join();
 
 /**
  * Labels the disk as this volume's, or refuses it. A renamed or cloned resource also finds another name on its disk, but has had no disk
@@ -23,7 +28,7 @@ export function claimDisk(device: Device, backing: BackingDevice): AttachFailure
   const expected = knownDisks.labelOf(resource.name, vnr);
   const isForeign =
     found !== undefined && expected !== undefined && ![own, expected].some((one) => isSameLabel(one, found));
-  if (isForeign && !isCloneWithoutPeers(device, found))
+  if (isForeign && !isNamedFor(device, backing))
     return {
       code: ErrorCode.InvalidRequest,
       info:
