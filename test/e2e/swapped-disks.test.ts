@@ -13,9 +13,9 @@ function configure(...resources: [string, string][]) {
   const { name: here } = cluster.host(0);
   const text = resources.map(
     ([name, disk], index) => `resource ${name} {
-      device minor ${index + 1}; disk ${file(disk)}; meta-disk internal;
-      on ${here} { node-id 0; address 127.0.0.1:${7790 + index}; }
-      on other { node-id 1; address 127.0.0.2:${7790 + index}; }
+      device minor ${index + 1}; meta-disk internal;
+      on ${here} { node-id 0; address 127.0.0.1:${7790 + index}; disk ${file(disk)}; }
+      on other { node-id 1; address 127.0.0.2:${7790 + index}; disk /dev/${name}; }
     }`,
   );
   fs.writeFileSync(file('drbd.conf'), text.join('\n'));
@@ -99,4 +99,17 @@ test("LINSTOR's clone comes up as a new resource, and again under that name afte
     expect(await attach('clone', 3)).toMatchObject(ATTACHED);
     await cluster.run(0, 'drbdsetup', 'down', 'clone');
   }
+});
+
+test('a new resource does not get a disk that drbd.conf also gives to another one', async () => {
+  await downAll();
+  configure(['db', 'one'], ['clone', 'one']);
+  for (const command of ['up', 'adjust', 'create-md'])
+    expect(await drbdadm(command, 'clone')).toMatchObject({
+      exitCode: 10,
+      stderr: expect.stringContaining('is also the disk of db'),
+    });
+  fs.copyFileSync(file('one'), file('copy'));
+  configure(['db', 'one'], ['clone', 'copy']);
+  expect([await attach('db', 1), await attach('clone', 2)]).toMatchObject([ATTACHED, ATTACHED]);
 });

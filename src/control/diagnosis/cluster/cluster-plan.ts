@@ -15,7 +15,7 @@ import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluste
 import { bringUpApart, endDivergence, losersTo, testHandshakes } from './end-divergence';
 import { hangingSteps } from './hanging-steps';
 import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
-import { acceptOlderData, initializeDisks, isCopying, lastResorts } from './last-resorts';
+import { acceptOlderData, hasUpToDateDisks, initializeDisks, isCopying, lastResorts } from './last-resorts';
 import { restartSteps } from '../engine-defect';
 import { afterBadBlocks, unblockResync } from './after-bad-blocks';
 import { afterShrink } from './after-shrink';
@@ -162,7 +162,9 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   if (keep === undefined && !view.hosts.some((host) => view.hasData(host))) return firstSource(view);
   const differences =
     wishes.gone.length === 0
-      ? (unblockResync(view) ?? afterScrub(view) ?? afterVerify(view, keep))
+      ? (unblockResync(view) ??
+        (hasUpToDateDisks(view) ? afterScrub(view) : undefined) ??
+        afterVerify(view, keep))
       : undefined;
   if (differences !== undefined) return differences;
   const last = lastResorts(view, wishes.gone, keep);

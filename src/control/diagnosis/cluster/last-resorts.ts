@@ -107,7 +107,7 @@ function forgetHosts(
   return [{ where: host, command: inTurn(...commands), effect, loses: 'all writes since the snapshot' }];
 }
 
-const hasUpToDateDisks = (view: ClusterView): boolean =>
+export const hasUpToDateDisks = (view: ClusterView): boolean =>
   view.volumes.every((volume) => view.hosts.some((host) => diskOf(host, volume) === DiskState.UpToDate));
 
 /** Then the handler works. After its exit code 5 the peer counts as Outdated only until the demotion. */
