@@ -1518,7 +1518,7 @@ test.each([
   [
     'Survive refuse-writes c, refuse-writes d, stop-service, start-service, resize c',
     'four-disks-io-error',
-    'manager b; luck 55476; load seed=917 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=0 scatter=0.3 scattered=1024; lag a b 0.1 data,; lag a c 0.45 control,; lag b c 0.38 data,; jitter b c 1.4,; lag c a 0.3 data,; lag c b 0.32 data,; slow-disk d 0.62,; lag d b 0.81 control,; lag d c 1 data,; wait, 12 ms; refuse-writes c,; refuse-writes d, 4.1 ms; mend c,; slow-disk c 1.2,; wait; stop-service, 0.31 ms; start-service, 0.81 ms; mend d,; slow-disk d 4.7,; reaches a role Primary and c replication d SyncSource and d disk Inconsistent; wait, 12000 ms; resize c',
+    'manager b; luck 55476; load seed=917 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=0 scatter=0.3 scattered=1024; lag a b 0.05 data,; lag a c 0.45 control,; lag b c 0.38 data,; jitter b c 1.4,; lag c a 0.3 data,; lag c b 0.32 data,; slow-disk d 0.62,; lag d b 0.81 control,; lag d c 1 data,; wait, 12 ms; refuse-writes c,; refuse-writes d, 4.1 ms; mend c,; slow-disk c 1.2,; wait; stop-service, 0.31 ms; start-service, 0.81 ms; mend d,; slow-disk d 4.7,; reaches a role Primary and c replication d SyncSource and d disk Inconsistent; wait, 12000 ms; resize c',
   ],
   [
     'Survive reload c, crash b',
