@@ -28,3 +28,26 @@ test('all who ask for the openers during a search share the next one', async () 
   await Promise.all(others);
   expect(searches).toHaveLength(2);
 });
+
+test('a device stays open for writing if the reader that a search has found has mounted it since', async () => {
+  const reader = { command: 'mount', pid: 7, write: false, nonBlocking: false };
+  const found = [reader, { ...reader, write: true, mountPoint: '/mnt' }];
+  const requests = {
+    ...{ isQuiet: true, isOpen: true, isWritable: true, changes: 0 },
+    ...{ nameOpener: jest.fn(), noticeHolder: jest.fn(), close: jest.fn() },
+  };
+  const services = {
+    findHolders: async () => [found.splice(0, 1)],
+    isClaimed: async () => false,
+    flushPageCache: async () => ++requests.changes > 0,
+  };
+  const device = { block: { device: 0 }, device: { minor: 0 }, requests } as unknown as ServedDevice;
+  const queue = new InputQueue(() => undefined);
+  await new HolderWatch(
+    () => [device],
+    queue,
+    () => 1,
+    services as unknown as Services,
+  ).refresh([device]);
+  expect(requests.close).not.toHaveBeenCalled();
+});

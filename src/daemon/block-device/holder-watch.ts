@@ -136,6 +136,13 @@ export class HolderWatch {
     );
     return devices.filter((served) => !held.has(served));
   }
+  /** Writes since a search that found only a reader come from the page cache, unless that reader was `mount` and has mounted meanwhile. */
+  private async hasWriter(served: ServedDevice): Promise<boolean> {
+    const { changes } = served.requests;
+    const [holders] = await this.search([served]);
+    const holder = holders && (await strongestHolder(served, holders, this.services));
+    return holders === undefined || holder?.write === true || served.requests.changes !== changes;
+  }
   /** `changes`: the device's count from before the search. */
   private async settle(served: ServedDevice, holders: readonly Holder[], changes: number): Promise<void> {
     const { requests, device } = served;
@@ -149,7 +156,8 @@ export class HolderWatch {
         !(await inTime(this.services.flushPageCache(served.block.device ?? -1), false, PATIENCE))
       )
         return;
-      const isUsedAgain = holder === undefined && requests.changes !== changes;
+      const isUsedAgain =
+        requests.changes !== changes && (holder === undefined || (await this.hasWriter(served)));
       if (isUsedAgain || !requests.isQuiet || !this.devices().includes(served)) return;
       const before = this.openCount(device.minor);
       this.queue.input(() => requests.close());

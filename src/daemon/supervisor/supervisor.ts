@@ -140,7 +140,7 @@ export class Supervisor {
     const again = (): void => {
       if (this.link === undefined) this.startWorker(settings.command, settings.environment);
     };
-    setTimeout(again, this.lastStart + START_AGAIN - performance.now());
+    setTimeout(again, Math.max(0, this.lastStart + START_AGAIN - performance.now()));
   }
 
   /** Makes I/O fail on the ublk devices that are not kept; undefined if there are none. */
