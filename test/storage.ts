@@ -26,7 +26,7 @@ export class Storage {
   /** A sparse file. */
   image(size: number, folder = this.folder()): string {
     const file = path.join(folder, `image-${this.images++}`);
-    fs.writeFileSync(file, '');
+    fs.writeFileSync(file, '', { mode: 0o600 });
     fs.truncateSync(file, size);
     return file;
   }

@@ -39,3 +39,10 @@ export function encodeStamps(stamps: readonly Stamp[], superblock: Uint8Array): 
     view.setUint32(placeOf(node) + 4, seen);
   }
 }
+
+/** Of two encoded superblocks. */
+export function differOnlyInStamps(one: Uint8Array, two: Uint8Array): boolean {
+  const isStamp = (at: number): boolean =>
+    at >= placeOf(0) && at < placeOf(NODE_SLOTS) - 24 && (at - placeOf(0)) % 32 < 8;
+  return one.some((byte, at) => byte !== two[at]) && one.every((byte, at) => byte === two[at] || isStamp(at));
+}

@@ -12,6 +12,7 @@ import { type ActivityLog } from './activity-log';
 import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore, type MetaDataTarget, MetaDataWriter, secureWrites } from './meta-data-writer';
+import { differOnlyInStamps } from '../../metadata/stamps';
 
 const DIRTY_MILLISECONDS = 5000;
 
@@ -25,6 +26,8 @@ export function distrustful(superblock: Superblock09): Superblock09 {
   return { ...superblock, flags, peers };
 }
 
+const noFlush: typeof flushBefore = (_, done) => done(0);
+
 export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private dirty = false;
   private timer: TimerHandle | undefined;
@@ -34,6 +37,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   private flagsInFlight: number | undefined;
   /** Callbacks that wait for the next write of the superblock. */
   private readonly waiters: Done[] = [];
+  private durableBytes: Uint8Array | undefined;
   private contentsLost = false;
   private waitsForBitmap = false;
   /** Stored with the superblock; changed by out-of-sync/bitmap-basis.ts. */
@@ -101,6 +105,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
   /** Records what a move, which holds this writer, has brought to stable storage. */
   wrote(summary: SuperblockWriter['durable']): void {
     this.durable = summary;
+    this.durableBytes = undefined;
   }
 
   protected work(): void {
@@ -123,6 +128,7 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     const onDiskDone: Done = (error) => {
       this.flagsInFlight = undefined;
       this.endWrite();
+      this.durableBytes = error === 0 ? bytes : undefined;
       if (error === 0) this.durable = summary;
       else {
         this.waitsForBitmap ||= followsBitmap;
@@ -134,7 +140,10 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     };
     const clearsPrimaryFlag = (this.durable.flags & ~trusted.flags & DeviceFlag.PRIMARY_IND) !== 0;
     const needsBitmap = followsBitmap || clearsPrimaryFlag;
-    const write = (): void => this.write(bytes, needsBitmap ? secureWrites : flushBefore, onDiskDone);
+    // A stamp claims nothing of the data, and must not flush them every second.
+    const isStamp = this.durableBytes !== undefined && differOnlyInStamps(bytes, this.durableBytes);
+    const write = (): void =>
+      this.write(bytes, needsBitmap ? secureWrites : isStamp ? noFlush : flushBefore, onDiskDone);
     if (needsBitmap) this.bitmapWriter.writeDirty(unlessFailed(onDiskDone, write));
     else write();
   }

@@ -256,3 +256,16 @@ describe.each([
     replaced(false).expectHealthy(2);
   });
 });
+
+test('stamps do not flush what the application has left in the cache', () => {
+  const cluster = new QuorumCluster({ disks: 3, usesStamps: true });
+  const [a] = cluster.named;
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  cluster.settle();
+  expect(a.write(cluster.openerOf(a), 0, new Uint8Array(4096).fill(2))).toBe(0);
+  cluster.world.run(3000);
+  const stable = new Uint8Array(512);
+  a.machine.medium('/dev/sda').readStable(0, stable);
+  expect(stable[0]).toBe(1);
+});
