@@ -71,6 +71,7 @@ const LONG_FILES = [
   'test/e2e/top.test.ts',
   'test/e2e/unfence.test.ts',
   'test/e2e/unreachable-daemon.test.ts',
+  'test/e2e/why-restored-disk.test.ts',
   'test/e2e/why-waits-and-refusals.test.ts',
   'test/e2e/why.test.ts',
   'test/e2e/full-run-directory.test.ts',

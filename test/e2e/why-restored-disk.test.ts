@@ -1,0 +1,44 @@
+/** A restored disk that was written to has the later UUID, and lacks flushed writes all the same. */
+import fs from 'node:fs';
+import { INDEX_INTERNAL, superblockByte } from '../../src/metadata/layout';
+import { decodeSuperblock09 } from '../../src/metadata/superblock-09';
+import { until } from '../until';
+import { Cluster } from './cluster';
+import { block } from './lab-driver';
+
+function stampOf(image: Buffer, node: number) {
+  const { stamps } = decodeSuperblock09(image.subarray(superblockByte(image.length, INDEX_INTERNAL)));
+  return stamps?.[node] ?? { given: 0, seen: 0 };
+}
+
+test('the plan keeps the other side, and says why', async () => {
+  const cluster = await Cluster.ready(2);
+  const [alpha, beta] = [cluster.host(0).disk, cluster.host(1).disk];
+  try {
+    await cluster.run(0, 'drbdadm', 'primary', 'r0');
+    await until('beta has a stamp', () => stampOf(fs.readFileSync(beta), 0).given > 0);
+    await cluster.run(1, 'drbdadm', 'down', 'r0');
+    const snapshot = fs.readFileSync(beta);
+    await cluster.run(1, 'drbdadm', 'up', 'r0');
+    await cluster.untilDisks(0, 'UpToDate/UpToDate');
+    await until('alpha knows that beta has moved on', async () => {
+      await cluster.write(0, 0, block(1));
+      return stampOf(fs.readFileSync(alpha), 1).seen > stampOf(snapshot, 0).given;
+    });
+    await cluster.run(0, 'drbdadm', 'secondary', 'r0');
+    await cluster.run(1, 'drbdadm', 'down', 'r0');
+    await cluster.run(0, 'drbdadm', 'disconnect', 'r0');
+    fs.writeFileSync(beta, snapshot);
+    await cluster.run(1, 'sh', '-ec', 'drbdadm up r0; drbdadm primary --force r0');
+    await cluster.write(1, 4096, block(2));
+    await cluster.run(1, 'drbdadm', 'secondary', 'r0');
+    await cluster.run(0, 'drbdadm', 'connect', 'r0');
+    await cluster.untilLogged(1, /restored from a snapshot or a copy/);
+    const { stdout } = await cluster.ask(0, 'drbdadm', 'why', '--cluster', 'r0');
+    expect(stdout.replaceAll(/\s+/g, ' ')).toContain(
+      'keeps the data of alpha, because the other side was restored from a snapshot',
+    );
+  } finally {
+    await cluster.destroy();
+  }
+});
