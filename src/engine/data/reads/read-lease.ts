@@ -31,7 +31,7 @@ export function holdsReadLease(device: Device, began: number): boolean {
 const DRIFT = 20;
 const clocksOf = onePer((_: Resource) => ({ difference: Infinity }));
 
-/** Our clock stands still while the machine is suspended, and the wall clock does not. If it was merely set, that costs one ping. */
+/** The monotonic clock stops during a suspend, and the wall clock does not. A step of the wall clock only costs one ping. */
 function noticeSleep(resource: Resource): void {
   const { scheduler } = resource.host.ports;
   const [clocks, difference] = [clocksOf(resource), scheduler.wallClock() - scheduler.now()];
