@@ -6,7 +6,7 @@
  * The hosts share this machine's processors, and their disks are in memory. A hanging disk takes a minute, so it has one round.
  */
 import os from 'node:os';
-import { type Manager, MANAGERS } from '../src/udrbd/cluster';
+import { type Manager, MANAGERS } from '../src/setup/cluster';
 import { type FailOver, FAULTS, ManagedDatabase } from '../test/clients/managed-database';
 import { whatIsMissingFor } from '../test/clients/site';
 import { pause } from '../test/until';

@@ -11,7 +11,7 @@ const root = path.dirname(__dirname);
 function loadSchemas(name) {
   const { outputFiles } = esbuild.buildSync({
     absWorkingDir: root,
-    entryPoints: [`src/control/contract/${name}.ts`],
+    entryPoints: [`src/contract/${name}.ts`],
     bundle: true,
     platform: 'node',
     format: 'cjs',

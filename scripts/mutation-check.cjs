@@ -92,7 +92,7 @@ const mutations = [
   },
   {
     name: 'quorum-off-by-one',
-    file: '../control/contract/quorum.ts',
+    file: '../contract/quorum.ts',
     find: 'return Math.floor(voters / 2) + 1;',
     replace: 'return Math.floor(voters / 2);',
     workload: 'quorum',

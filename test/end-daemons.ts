@@ -1,4 +1,4 @@
-import { runningPid } from '../src/control/channel/run-directory';
+import { runningPid } from '../src/host-files/run-directory';
 import { holdsFiles } from '../src/lab/daemons';
 import { until } from './until';
 

@@ -1,12 +1,12 @@
 /** One running host: engine, ports, exports and control server put together, and taken apart in order. */
 import { DebugFiles } from './module-files/debug-files';
 import { UserSuspensions } from './user-suspensions';
-import { ControlServer, type KeptControl } from '../control/channel/server';
-import { type KeptPlace } from '../control/channel/host-place';
-import { isSuccess } from '../control/contract/codes';
-import { type MissingBlockDevice } from '../control/contract/refusals';
-import { missingDeviceText } from '../control/diagnosis/missing-block-device';
-import { type ControlReply, type ControlRequest } from '../control/contract/requests';
+import { ControlServer, type KeptControl } from './control/server';
+import { type KeptPlace } from '../host-files/host-place';
+import { isSuccess } from '../contract/codes';
+import { type MissingBlockDevice } from '../contract/refusals';
+import { missingDeviceText } from '../diagnosis/missing-block-device';
+import { type ControlReply, type ControlRequest } from '../contract/requests';
 import { handleRequest } from '../engine/admin/handle-request';
 import { createHost } from '../engine/create-host';
 import { type ExportedDevice } from '../engine/application-io';
@@ -49,9 +49,9 @@ import { JobServer } from './jobs/job-server';
 import { StackedDisks } from './disk/stacked-disks';
 import { HostVotes } from './votes/host-votes';
 import { compareCopies } from './scrub/compare-copies';
-import { rangeRefusal } from '../control/contract/request-ranges';
+import { rangeRefusal } from '../contract/request-ranges';
 import { HostDisks } from './disk/host-disks';
-import { stateFolderOf } from '../control/channel/last-known-disk';
+import { stateFolderOf } from '../host-files/last-known-disk';
 
 export interface DaemonSettings {
   readonly directory: string;

@@ -1,4 +1,4 @@
-import { pageSocketPath } from '../control/channel/page-line';
+import { pageSocketPath } from '../channel/page-line';
 import { type Disks, type EnginePorts, type Log } from '../engine/ports';
 import { readDiskIo } from './disk/disk-settings';
 import { FileDisks } from './disk/file-disks';

@@ -2,21 +2,21 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import { Command, Option } from 'commander';
-import { broughtBack } from '../control/channel/brought-back';
-import { connectToDaemon } from '../control/channel/client';
-import { ControlError } from '../control/channel/control-error';
-import { ANOTHER_SERVES, daemonCommand, STARTS_ONLY } from '../control/channel/start-daemon';
-import { isSuccess } from '../control/contract/codes';
-import { errorMessage } from '../control/program/system-error';
+import { broughtBack } from '../host-files/brought-back';
+import { connectToDaemon } from '../channel/client';
+import { ControlError } from '../program/control-error';
+import { ANOTHER_SERVES, daemonCommand, STARTS_ONLY } from '../channel/start-daemon';
+import { isSuccess } from '../contract/codes';
+import { errorMessage } from '../program/system-error';
 import { readIsTrusted } from './network/peer-encryption';
-import { votesFolderOf } from '../control/votes/vote-files';
+import { votesFolderOf } from '../host-files/votes/vote-files';
 import {
   ensureRunDirectory,
   hostName,
   logFilePath,
   runDirectoryPath,
   runningPid,
-} from '../control/channel/run-directory';
+} from '../host-files/run-directory';
 import {
   type BlockDeviceChoice,
   type BlockDeviceSettings,

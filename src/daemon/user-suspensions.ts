@@ -1,14 +1,8 @@
 /** What the caller of `suspend-io` is told, and what happens if it has gone: nobody would run `resume-io` then. */
-import { ErrorCode, isSuccess } from '../control/contract/codes';
-import { type ControlReply, type ControlRequest, type SuspendIo } from '../control/contract/requests';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
-import {
-  ConnectionState,
-  DiskState,
-  diskStateName,
-  ReplicationState,
-  Role,
-} from '../control/contract/states';
+import { ErrorCode, isSuccess } from '../contract/codes';
+import { type ControlReply, type ControlRequest, type SuspendIo } from '../contract/requests';
+import { type ResourceSnapshot } from '../contract/snapshot';
+import { ConnectionState, DiskState, diskStateName, ReplicationState, Role } from '../contract/states';
 
 type Respond = (reply: ControlReply) => void;
 /** The overlapping `suspend-io` commands of one resource. */

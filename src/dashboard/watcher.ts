@@ -1,7 +1,7 @@
 /** Asks the cluster again and again, and keeps the last answer and a short history of each resource's I/O. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type Operation } from '../control/contract/latency';
-import { errorMessage } from '../control/program/system-error';
+import { type Operation } from '../contract/latency';
+import { errorMessage } from '../program/system-error';
 import { timeline } from '../drbdadm/why/cluster-text';
 import { type ClusterAnswers } from '../health/answers';
 import { type Report, type ReportFinding } from '../health/report';

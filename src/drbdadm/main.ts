@@ -1,9 +1,9 @@
 /** The program: streams of this process around runDrbdadm(). */
 import fs from 'node:fs';
 import path from 'node:path';
-import { ignoreAgain } from '../control/program/ignored-signals';
-import { isTerminal, readTypedLine } from '../control/program/terminal';
-import { writeOutput } from '../control/program/write-output';
+import { ignoreAgain } from '../program/ignored-signals';
+import { isTerminal, readTypedLine } from '../program/terminal';
+import { writeOutput } from '../program/write-output';
 import { findLiveCommand } from './command-line/own-command-table';
 import { inProcessTools, moreCommands } from './bundles/other-bundles';
 import { type LiveIo } from './own-commands/status-commands';

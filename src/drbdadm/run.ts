@@ -2,10 +2,10 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { driverVersion } from '../control/program/driver-version';
+import { driverVersion } from '../program/driver-version';
 import { type LoadOptions, type LoadResult } from '../config/load';
 import { type Config } from '../config/model';
-import { runDirectoryPath } from '../control/channel/run-directory';
+import { runDirectoryPath } from '../host-files/run-directory';
 import { type AdjustContext } from './adjust/adjust';
 import { broughtBackOnHost, noteBroughtUp } from './adjust/after-crash';
 import { type ProxySettings } from './adjust/adjust-proxy';

@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs';
 import { alignedBuffer, isPageAligned } from './aligned-buffer';
-import { lockUnlessNamed } from '../control/channel/file-lock';
-import { diskLockName } from '../control/channel/name-lock';
-import { errorCode } from '../control/program/system-error';
+import { lockUnlessNamed } from '../host-files/file-lock';
+import { diskLockName } from '../host-files/name-lock';
+import { errorCode } from '../program/system-error';
 import { dropCleanPagesNow, punchHoleNow, zeroBlocksNow } from '../system/file-calls-now';
 
 export interface BlockStore {

@@ -1,7 +1,7 @@
 /*
  * Looks for data that new meta data would destroy (metadata.md 11).
  */
-import { runNow } from '../control/program/run-to-end';
+import { runNow } from '../program/run-to-end';
 import { dataExtent, hasText, HEAD_BYTES, SWAP_PAGE_SIZES } from '../metadata/data-extent';
 import { viewOf } from '../metadata/field-table';
 import { isExternalIndex } from '../metadata/superblock-check';

@@ -4,7 +4,7 @@
  * Of those the daemon knows which are its own.
  */
 import fs from 'node:fs';
-import { errorCode } from '../control/program/system-error';
+import { errorCode } from '../program/system-error';
 import { majorOf } from './block-store';
 import { type DiskInDaemon } from './host';
 import { refuse, type Tool } from './tool';

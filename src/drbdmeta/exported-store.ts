@@ -3,10 +3,10 @@
  * NBD socket. The socket blocks, so commands read and write as they do with files.
  */
 import fs from 'node:fs';
-import { MACHINE_RUN_DIRECTORY } from '../control/channel/minor-lock';
-import * as nbd from '../control/channel/nbd-exchanges';
-import { runDirectoryPath } from '../control/channel/run-directory';
-import { errorCode } from '../control/program/system-error';
+import { MACHINE_RUN_DIRECTORY } from '../host-files/minor-lock';
+import * as nbd from '../channel/nbd-exchanges';
+import { runDirectoryPath } from '../host-files/run-directory';
+import { errorCode } from '../program/system-error';
 import { unixAddress } from '../system/socket-address';
 import { connect, openSocket, prepared } from '../system/sockets';
 import { type BlockStore } from './block-store';

@@ -2,13 +2,13 @@
  * What drbdmeta asks about the host it runs on: is a minor configured in the daemon, where do locks and last-known
  * sizes live. The only file of this room that knows about the daemon.
  */
-import { type ControlClient } from '../control/channel/client';
+import { type ControlClient } from '../channel/client';
 import { type Handover } from './handover';
-import { mayBeServed } from '../control/channel/host-lock';
-import { stateFolderOf } from '../control/channel/last-known-disk';
-import { lockPlaces, type LockPlaces } from '../control/channel/minor-lock';
-import { controlSocketExists, runDirectoryPath } from '../control/channel/run-directory';
-import { votesFolderOf } from '../control/votes/vote-files';
+import { mayBeServed } from '../host-files/host-lock';
+import { stateFolderOf } from '../host-files/last-known-disk';
+import { lockPlaces, type LockPlaces } from '../host-files/minor-lock';
+import { controlSocketExists, runDirectoryPath } from '../host-files/run-directory';
+import { votesFolderOf } from '../host-files/votes/vote-files';
 
 /** A disk that the daemon has attached. */
 export interface DiskInDaemon {
@@ -59,8 +59,8 @@ export function realHost(env: NodeJS.ProcessEnv, connect: Connect = () => ownCon
 async function ownConnection(env: NodeJS.ProcessEnv): Promise<Connection | undefined> {
   const directory = runDirectoryPath(env);
   if (!controlSocketExists(directory) && !mayBeServed(directory)) return undefined;
-  const { connectToDaemon } = await import('../control/channel/client');
-  const { ControlError } = await import('../control/channel/control-error');
+  const { connectToDaemon } = await import('../channel/client');
+  const { ControlError } = await import('../program/control-error');
   try {
     return await connectToDaemon({ env, start: false });
   } catch (error) {
@@ -77,7 +77,7 @@ async function diskStateInDaemon(minor: number, connect: Connect): Promise<strin
   try {
     const state = await client.diskState(minor);
     if (state === undefined) return undefined;
-    const { diskStateName } = await import('../control/contract/states');
+    const { diskStateName } = await import('../contract/states');
     return diskStateName(state);
   } finally {
     client.close();

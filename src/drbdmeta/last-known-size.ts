@@ -3,7 +3,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorCode, errorText } from '../control/program/system-error';
+import { errorCode, errorText } from '../program/system-error';
 import { type Tool } from './tool';
 
 export interface LastKnown {

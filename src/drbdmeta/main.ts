@@ -4,10 +4,10 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { ignoreAgain } from '../control/program/ignored-signals';
-import { errorMessage } from '../control/program/system-error';
-import { isTerminal, readTypedLine } from '../control/program/terminal';
-import { writeOutput } from '../control/program/write-output';
+import { ignoreAgain } from '../program/ignored-signals';
+import { errorMessage } from '../program/system-error';
+import { isTerminal, readTypedLine } from '../program/terminal';
+import { writeOutput } from '../program/write-output';
 import { runDrbdmeta } from './run';
 
 // As the reference: standard output is collected, standard error is not.

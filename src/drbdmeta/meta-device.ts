@@ -3,7 +3,7 @@
  */
 import { type BlockStore } from './block-store';
 import { refuse, type Tool } from './tool';
-import { errorText } from '../control/program/system-error';
+import { errorText } from '../program/system-error';
 
 /** Byte range that writes must stay in, with the inclusive end that the reference prints. */
 export interface WritableArea {

@@ -1,8 +1,8 @@
 /*
  * The lock of the minor that a command works on, with drbdmeta's messages (metadata.md 8.2 step 4).
  */
-import { lockMinor as takeLock, lockName, MinorLocked } from '../control/channel/minor-lock';
-import { errorCode, errorText } from '../control/program/system-error';
+import { lockMinor as takeLock, lockName, MinorLocked } from '../host-files/minor-lock';
+import { errorCode, errorText } from '../program/system-error';
 import { refuse, type Tool } from './tool';
 
 /** Takes the lock and returns how to release it. Refuses with status 20 if another process keeps it for a second. */

@@ -25,7 +25,7 @@ import { hexDump } from './hex-dump';
 import { freeTrackingSlot } from './free-slot';
 import { deleteLastKnown, loadLastKnown, saveLastKnown, type LastKnown } from './last-known-size';
 import { MetaDevice } from './meta-device';
-import { errorCode, errorText } from '../control/program/system-error';
+import { errorCode, errorText } from '../program/system-error';
 import { confirm, refuse, type Tool } from './tool';
 
 export type Found = 'valid' | 'last-known' | 'none';

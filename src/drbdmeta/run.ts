@@ -3,7 +3,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { ControlError } from '../control/channel/control-error';
+import { ControlError } from '../program/control-error';
 import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL, INDEX_V07_INTERNAL } from '../metadata/layout';
 import { type Format } from '../metadata/meta-record';
 import { isLegalBytesPerBit } from '../metadata/superblock-check';

@@ -5,7 +5,7 @@ import { hasCounters, type MetaRecord } from '../metadata/meta-record';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
 import { daySlot } from './day-zero';
 import { freeSlot } from './free-slot';
-import { forgetVoter, isVoteFor, removeVotes, type Vote } from '../control/votes/vote-files';
+import { forgetVoter, isVoteFor, removeVotes, type Vote } from '../host-files/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
 import { noMetaDataText } from './dump-superblock';
 import { closeMetaData, openMetaData, uuidText, writeSuperblock, type MetaData } from './open-meta-data';

@@ -1,5 +1,5 @@
-import { StateCode } from '../control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../control/contract/requests';
+import { StateCode } from '../contract/codes';
+import { type ControlReply, type ControlRequest } from '../contract/requests';
 import { type ControlConnection } from './io';
 
 const FIRST_RETRY_MS = 1000 / 16;

@@ -1,9 +1,9 @@
 // From a parsed command line to the request of the control contract (drbdsetup.md 2, 3).
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorCode, errorText } from '../control/program/system-error';
-import { type ControlRequest } from '../control/contract/requests';
-import { MetaIndex } from '../control/contract/states';
+import { errorCode, errorText } from '../program/system-error';
+import { type ControlRequest } from '../contract/requests';
+import { MetaIndex } from '../contract/states';
 import { type CommandContext, plainNumber } from './context-arguments';
 import { CommandExit } from './io';
 import { asRecord, type OptionValues, type ParsedOptions } from './option-arguments';

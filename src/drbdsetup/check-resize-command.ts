@@ -1,9 +1,9 @@
 // check-resize: remembers size and name of a disk with internal meta-data, so that drbdmeta finds the meta-data
 // again after the disk was changed while DRBD was down (drbdsetup.md 2.3).
 import fs from 'node:fs';
-import { lastKnownDiskFile, rememberDisk } from '../control/channel/last-known-disk';
-import { MetaIndex } from '../control/contract/states';
-import { errorText } from '../control/program/system-error';
+import { lastKnownDiskFile, rememberDisk } from '../host-files/last-known-disk';
+import { MetaIndex } from '../contract/states';
+import { errorText } from '../program/system-error';
 import { type Command } from './invocation';
 import { CommandExit } from './io';
 import { theDevice } from './query-commands';

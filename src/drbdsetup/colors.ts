@@ -1,5 +1,5 @@
 // Colours of state words (drbdsetup.md 6.2).
-import { ConnectionState, DiskState, ReplicationState, Role } from '../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../contract/states';
 
 type ColorClass = 'transitional' | 'normal' | 'primary' | 'good' | 'bad';
 type Side = 'local' | 'peer';

@@ -5,9 +5,9 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { isSuccess } from '../control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../control/contract/requests';
-import { type SocketAddress } from '../control/contract/snapshot';
+import { isSuccess } from '../contract/codes';
+import { type ControlReply, type ControlRequest } from '../contract/requests';
+import { type SocketAddress } from '../contract/snapshot';
 import { type OptionSpec } from '../options/catalogue';
 import { findCommand } from './command-table';
 import { askEngine } from './ask-engine';

@@ -1,10 +1,10 @@
 // Commands that change something: one request, one answer (drbdsetup.md 2, 4).
 import fs from 'node:fs';
 import path from 'node:path';
-import { ErrorCode, isSuccess } from '../control/contract/codes';
-import { errorMessage } from '../control/program/system-error';
-import { lockMinor, lockName, lockPlaces, MinorLocked } from '../control/channel/minor-lock';
-import { type ControlRequest } from '../control/contract/requests';
+import { ErrorCode, isSuccess } from '../contract/codes';
+import { errorMessage } from '../program/system-error';
+import { lockMinor, lockName, lockPlaces, MinorLocked } from '../host-files/minor-lock';
+import { type ControlRequest } from '../contract/requests';
 import { askEngine } from './ask-engine';
 import { buildRequest } from './build-request';
 import { dumpState, type Command, type Invocation } from './invocation';

@@ -1,10 +1,10 @@
 // One control connection per run directory for all commands of a process, as long as it works.
-import { connectToDaemon, type ControlClient, type EventReader } from '../control/channel/client';
-import { ControlError } from '../control/channel/control-error';
-import { runDirectoryPath, type Environment } from '../control/channel/run-directory';
-import { type ChainPlace, type DumpScope } from '../control/contract/messages';
-import { type ControlReply, type ControlRequest } from '../control/contract/requests';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { connectToDaemon, type ControlClient, type EventReader } from '../channel/client';
+import { ControlError } from '../program/control-error';
+import { runDirectoryPath, type Environment } from '../host-files/run-directory';
+import { type ChainPlace, type DumpScope } from '../contract/messages';
+import { type ControlReply, type ControlRequest } from '../contract/requests';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import { type ControlConnection, type ControlConnections } from './io';
 
 /** drbdmeta uses it as well. */

@@ -1,5 +1,5 @@
 // The order of `status` and `show`: byte order of names; devices, peer devices and paths as the engine has them.
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type ResourceSnapshot } from '../contract/snapshot';
 
 function byName(a: { readonly name: string }, b: { readonly name: string }): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;

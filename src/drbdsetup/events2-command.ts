@@ -1,5 +1,5 @@
 // The command events2: a stream of events as text, with --now, --poll and --timestamps (drbdsetup.md 8).
-import { type ControlError } from '../control/channel/control-error';
+import { type ControlError } from '../program/control-error';
 import { ownConnections } from './connections';
 import { wantsColors } from './display-commands';
 import { Events2Printer } from './events2-printer';

@@ -1,14 +1,14 @@
 // The lines of events2 for a change of the model (drbdsetup.md 8.2).
-import { type HelperEvent } from '../control/contract/events';
-import { promotionOf } from '../control/contract/promotion';
+import { type HelperEvent } from '../contract/events';
+import { promotionOf } from '../contract/promotion';
 import {
   connectionStateName,
   diskStateName,
   replicationStateName,
   roleName,
   writeOrderingName,
-} from '../control/contract/states';
-import { type SocketAddress } from '../control/contract/snapshot';
+} from '../contract/states';
+import { type SocketAddress } from '../contract/snapshot';
 import { colored, plain, type Painter } from './colors';
 import {
   samePath,

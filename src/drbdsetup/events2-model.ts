@@ -2,7 +2,7 @@
  * What events2 knows of the system, and how messages change it (drbdsetup.md 8.4). The order of its lists is part
  * of the output: new objects go to the front, and each copy of a resource reverses every list.
  */
-import { type ControlEvent } from '../control/contract/events';
+import { type ControlEvent } from '../contract/events';
 import {
   type ConnectionInfo,
   type ConnectionStatistics,
@@ -13,7 +13,7 @@ import {
   type ResourceInfo,
   type ResourceStatistics,
   type SocketAddress,
-} from '../control/contract/snapshot';
+} from '../contract/snapshot';
 
 export interface ModelPath {
   readonly local: SocketAddress;

@@ -1,5 +1,5 @@
 // From control events to the text of events2: model, order and lines together, without any input or output.
-import { type ControlEvent } from '../control/contract/events';
+import { type ControlEvent } from '../contract/events';
 import { helperLine, transitionLines, type EventLineSettings } from './events2-lines';
 import { EventModel, type ModelResource, type Transition } from './events2-model';
 import { EventQueue } from './event-queue';

@@ -1,5 +1,5 @@
 // `get-gi` and `show-gi`: generation identifiers and flags of a device towards one peer (drbdsetup.md 7).
-import { type DeviceStatistics, type PeerDeviceStatistics } from '../control/contract/snapshot';
+import { type DeviceStatistics, type PeerDeviceStatistics } from '../contract/snapshot';
 
 const zero = '0000000000000000';
 

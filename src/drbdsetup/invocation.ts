@@ -1,6 +1,6 @@
 // One call of drbdsetup after its command line was understood.
-import { type DumpScope } from '../control/contract/messages';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type DumpScope } from '../contract/messages';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import { type CommandContext } from './context-arguments';
 import { type CommandDefinition } from './command-table';
 import { type ControlConnection, type ControlConnections, type DrbdsetupIo } from './io';

@@ -1,5 +1,5 @@
 // What a command needs of its surroundings, so that drbdadm can run it in process and tests without a daemon.
-import { type ControlClient } from '../control/channel/client';
+import { type ControlClient } from '../channel/client';
 
 /** The part of a control connection the commands use. */
 export type ControlConnection = Pick<ControlClient, 'request' | 'dump' | 'events' | 'close'>;

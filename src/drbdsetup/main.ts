@@ -1,8 +1,8 @@
 // The program drbdsetup.
 import path from 'node:path';
 import tty from 'node:tty';
-import { ignoreAgain } from '../control/program/ignored-signals';
-import { writeOutput } from '../control/program/write-output';
+import { ignoreAgain } from '../program/ignored-signals';
+import { writeOutput } from '../program/write-output';
 import { beforeSignals, watchReader } from './output-reader';
 import { runDrbdsetup } from './run';
 

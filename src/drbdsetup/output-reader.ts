@@ -2,8 +2,8 @@
  * What a program that rarely writes must look after itself: a pipe that nobody reads any more, signals.
  */
 import fs from 'node:fs';
-import { isIgnored } from '../control/program/ignored-signals';
-import { type Started, startProgram } from '../control/program/run-to-end';
+import { isIgnored } from '../program/ignored-signals';
+import { type Started, startProgram } from '../program/run-to-end';
 
 /** A command that is over by then needs no watch. */
 const START_MS = 300;

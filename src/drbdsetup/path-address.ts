@@ -1,7 +1,7 @@
 // Addresses of new-path and del-path (drbdsetup.md 2.3).
 import dns from 'node:dns';
 import net from 'node:net';
-import { type AddressFamily, type SocketAddress } from '../control/contract/snapshot';
+import { type AddressFamily, type SocketAddress } from '../contract/snapshot';
 import { CommandExit } from './io';
 
 const DEFAULT_PORT = 7788;

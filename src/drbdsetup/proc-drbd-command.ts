@@ -1,5 +1,5 @@
 // `drbdsetup proc-drbd`: a command of this project, not of the real tool, so that `cat /proc/drbd` has a successor.
-import { ControlError } from '../control/channel/control-error';
+import { ControlError } from '../program/control-error';
 import { sharedConnections } from './connections';
 import { type DrbdsetupIo } from './io';
 import { renderProcDrbd } from './proc-drbd';

@@ -2,14 +2,14 @@
  * The text of /proc/drbd, which DRBD 8.4 showed and scripts still read (drbdsetup.md 10.1). A process cannot make
  * that file; `drbdsetup proc-drbd` prints what it would hold, with a device line per minor as in 8.4.
  */
-import { procDrbdHead } from '../control/channel/proc-file';
+import { procDrbdHead } from '../host-files/proc-file';
 import {
   type ConnectionSnapshot,
   type DeviceSnapshot,
   type PeerDeviceSnapshot,
   type PeerDeviceStatistics,
   type ResourceSnapshot,
-} from '../control/contract/snapshot';
+} from '../contract/snapshot';
 import {
   ConnectionState,
   connectionStateName,
@@ -19,7 +19,7 @@ import {
   replicationStateName,
   Role,
   roleName,
-} from '../control/contract/states';
+} from '../contract/states';
 import { netDefaults } from '../options/option-values';
 
 interface Line {

@@ -1,17 +1,13 @@
 // Small questions: role, peer-role, cstate, dstate, get-gi, show-gi, udev (drbdsetup.md 7).
-import { errorCodeText, ErrorCode } from '../control/contract/codes';
-import {
-  type ConnectionSnapshot,
-  type DeviceSnapshot,
-  type ResourceSnapshot,
-} from '../control/contract/snapshot';
+import { errorCodeText, ErrorCode } from '../contract/codes';
+import { type ConnectionSnapshot, type DeviceSnapshot, type ResourceSnapshot } from '../contract/snapshot';
 import {
   connectionStateName,
   DiskState,
   diskStateName,
   ReplicationState,
   roleName,
-} from '../control/contract/states';
+} from '../contract/states';
 import { generationDrawing, generationLine } from './generation-identifiers';
 import { dumpState, type Command, type Invocation } from './invocation';
 import { CommandExit } from './io';

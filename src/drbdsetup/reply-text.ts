@@ -1,6 +1,6 @@
 // What an answer of the engine means for the user: exit status and messages (drbdsetup.md 4).
-import { errorCodeText, ErrorCode, isSuccess, StateCode, stateCodeText } from '../control/contract/codes';
-import { type ControlReply } from '../control/contract/requests';
+import { errorCodeText, ErrorCode, isSuccess, StateCode, stateCodeText } from '../contract/codes';
+import { type ControlReply } from '../contract/requests';
 
 export interface Verdict {
   readonly status: number;

@@ -1,6 +1,6 @@
 // drbdsetup as a function: the order of its steps decides which of two complaints wins (drbdsetup.md 1.1).
-import { ControlError } from '../control/channel/control-error';
-import { runDirectoryPath } from '../control/channel/run-directory';
+import { ControlError } from '../program/control-error';
+import { runDirectoryPath } from '../host-files/run-directory';
 import { findCommand, longOptions, type CommandDefinition } from './command-table';
 import { configure, down } from './config-commands';
 import { sharedConnections } from './connections';

@@ -7,8 +7,8 @@ import {
   type PeerDeviceSnapshot,
   type ResourceSnapshot,
   type SocketAddress,
-} from '../control/contract/snapshot';
-import { ConnectionState, connectionStateName, MetaIndex } from '../control/contract/states';
+} from '../contract/snapshot';
+import { ConnectionState, connectionStateName, MetaIndex } from '../contract/states';
 import { optionMembers, quoted, shownOptions, type ShowSettings } from './show-options';
 import { resourceOverrides } from './show-text';
 import { hostAndPort } from './state-words';

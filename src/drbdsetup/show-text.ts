@@ -6,8 +6,8 @@ import {
   type PathSnapshot,
   type ResourceSnapshot,
   type SocketAddress,
-} from '../control/contract/snapshot';
-import { ConnectionState, connectionStateName, MetaIndex } from '../control/contract/states';
+} from '../contract/snapshot';
+import { ConnectionState, connectionStateName, MetaIndex } from '../contract/states';
 import { optionLines, quoted, shownOptions, type DefaultOverrides, type ShowSettings } from './show-options';
 import { hostAndPort } from './state-words';
 

@@ -4,7 +4,7 @@ import {
   type PeerDeviceInfo,
   type ResourceInfo,
   type SocketAddress,
-} from '../control/contract/snapshot';
+} from '../contract/snapshot';
 
 function wordList(words: readonly (string | false)[]): string {
   const set = words.filter((word) => word !== false);

@@ -3,7 +3,7 @@ import {
   type ConnectionStatistics,
   type DeviceStatistics,
   type PeerDeviceStatistics,
-} from '../control/contract/snapshot';
+} from '../contract/snapshot';
 import { count32, count64, fixed, kib } from './number-text';
 import { syncRates } from './sync-progress';
 

@@ -7,14 +7,14 @@ import {
   type PeerDeviceStatistics,
   type ResourceSnapshot,
   type SocketAddress,
-} from '../control/contract/snapshot';
+} from '../contract/snapshot';
 import {
   connectionStateName,
   diskStateName,
   replicationStateName,
   roleName,
   writeOrderingName,
-} from '../control/contract/states';
+} from '../contract/states';
 import { count32, count64, fixed, kib } from './number-text';
 import { isSyncing, percentDone, percentInSync, syncRates } from './sync-progress';
 import { resyncSuspendedWords, suspendedWords } from './state-words';

@@ -4,7 +4,7 @@ import {
   type DeviceSnapshot,
   type PeerDeviceSnapshot,
   type ResourceSnapshot,
-} from '../control/contract/snapshot';
+} from '../contract/snapshot';
 import {
   ConnectionState,
   connectionStateName,
@@ -14,7 +14,7 @@ import {
   replicationStateName,
   roleName,
   writeOrderingName,
-} from '../control/contract/states';
+} from '../contract/states';
 import { colored, plain, type Painter } from './colors';
 import { fixed } from './number-text';
 import { percentDone } from './sync-progress';

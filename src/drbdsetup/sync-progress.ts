@@ -1,6 +1,6 @@
 // Progress of resync and verify, from the engine's counters (drbdsetup.md 6.1, 6.3).
-import { type PeerDeviceStatistics } from '../control/contract/snapshot';
-import { ReplicationState } from '../control/contract/states';
+import { type PeerDeviceStatistics } from '../contract/snapshot';
+import { ReplicationState } from '../contract/states';
 
 /** The real tool subtracts unsigned 64-bit numbers: a negative difference wraps around. */
 function unsigned(difference: number): number {

@@ -1,5 +1,5 @@
 /** What `wait-sync` makes of one look at a resource. */
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import {
   ConnectionState,
   connectionStateName,
@@ -7,7 +7,7 @@ import {
   diskStateName,
   ReplicationState,
   replicationStateName,
-} from '../control/contract/states';
+} from '../contract/states';
 import { percentDone, syncRates } from './sync-progress';
 
 export interface SyncState {

@@ -1,15 +1,10 @@
 // wait-connect-* and wait-sync-*: until peers are visible or in sync, or time is up (drbdsetup.md 9).
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ControlError } from '../control/channel/control-error';
-import { ErrorCode, errorCodeText } from '../control/contract/codes';
-import { type ControlEvent } from '../control/contract/events';
-import {
-  ConnectionState,
-  connectionStateName,
-  ReplicationState,
-  TimeoutType,
-} from '../control/contract/states';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type ControlError } from '../program/control-error';
+import { ErrorCode, errorCodeText } from '../contract/codes';
+import { type ControlEvent } from '../contract/events';
+import { ConnectionState, connectionStateName, ReplicationState, TimeoutType } from '../contract/states';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import { askEngine } from './ask-engine';
 import { ownConnections } from './connections';
 import { plainNumber } from './context-arguments';

@@ -1,5 +1,5 @@
 /** Puts the layers of an engine together. */
-import { ConnectionState } from '../control/contract/states';
+import { ConnectionState } from '../contract/states';
 import { handshakeCommitted } from './connection/connect-transaction';
 import { handlerTable } from './connection/handlers';
 import { Receiver } from './connection/receiver';

@@ -1,7 +1,7 @@
 /** One DRBD host: the registry of its resources and minors, and the entry point of requests (architecture.md section 4). */
-import { type DeviceOpener } from '../control/contract/openers';
-import { type ResourceFacts } from '../control/contract/refusals';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type DeviceOpener } from '../contract/openers';
+import { type ResourceFacts } from '../contract/refusals';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import { type ExportedDevice } from './application-io';
 import { DeviceExport } from './data/device-export';
 import { deviceOpeners } from './facts/opener-texts';

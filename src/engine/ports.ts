@@ -8,9 +8,9 @@
  * - A callback is an object with a method, so that the data path can pass its own request objects and allocates nothing.
  */
 
-import { type LoggedEvent } from '../control/contract/logged-events';
-import { type SocketAddress } from '../control/contract/snapshot';
-import { type Membership } from '../control/contract/membership';
+import { type LoggedEvent } from '../contract/logged-events';
+import { type SocketAddress } from '../contract/snapshot';
+import { type Membership } from '../contract/membership';
 import { type DiskLabel } from '../metadata/disk-label';
 import { type MemoryBudget } from './memory-budget';
 

@@ -1,5 +1,5 @@
 /** The entry point for a scrub: the disks of one volume on all connected nodes, by the names of their hosts. Ranges are bytes. */
-import { DiskState, Role } from '../control/contract/states';
+import { DiskState, Role } from '../contract/states';
 import { allOfSome } from './all-of-some';
 import { type ExportedDevice } from './application-io';
 import { knowsBadBlocks } from './data/reads/ask-peer';

@@ -1,7 +1,7 @@
 /** What the nodes of one resource have answered, and the simple questions about that. */
-import { DiskState, Role } from '../control/contract/states';
-import { type Finding, isConnected, peerName } from '../control/diagnosis/finding';
-import { nodeIdOf, type SilentHost } from '../control/diagnosis/host-state';
+import { DiskState, Role } from '../contract/states';
+import { type Finding, isConnected, peerName } from '../diagnosis/finding';
+import { nodeIdOf, type SilentHost } from '../diagnosis/host-state';
 import { type NodeState, type Wanted } from './duties';
 
 export interface SilentNode extends SilentHost {

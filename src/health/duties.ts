@@ -1,5 +1,5 @@
 /** What a resource is meant to do on a host besides replicating, and whether it does. Plain JSON, without secrets. */
-import { type HostState } from '../control/diagnosis/host-state';
+import { type HostState } from '../diagnosis/host-state';
 
 /** From the `# udrbd:` comments of the resource file. All is empty for a file that `udrbd init` did not write. */
 export interface Wanted {

@@ -1,6 +1,6 @@
 /** The one list of findings about a resource. `udrbd status`, `why --cluster`, the dashboard and the notifications render it. */
-import { diagnoseHost } from '../control/diagnosis/diagnose';
-import { type Finding, Weight } from '../control/diagnosis/finding';
+import { diagnoseHost } from '../diagnosis/diagnose';
+import { type Finding, Weight } from '../diagnosis/finding';
 import { type ClusterAnswers, type ClusterFinding } from './answers';
 import { nodeFindings } from './node-findings';
 import { serviceFindings } from './service-findings';

@@ -1,6 +1,6 @@
 /** Who keeps a file system busy or mounted, also where `mount`, `lsof` and `fuser` on the host show nothing. */
 import fs from 'node:fs';
-import { deviceBelow } from '../control/program/file-system-of';
+import { deviceBelow } from '../program/file-system-of';
 import { type Mount, readMounts } from '../system/mount-table';
 
 const MOST = 8;

@@ -1,7 +1,7 @@
 /** Nodes that do not answer, that would not come back after a reboot, or that cannot take over. */
-import { drbdadm, udrbd } from '../control/diagnosis/commands';
-import { Weight } from '../control/diagnosis/finding';
-import { shellWord } from '../control/program/shell';
+import { drbdadm, udrbd } from '../diagnosis/commands';
+import { Weight } from '../diagnosis/finding';
+import { shellWord } from '../program/shell';
 import { type ClusterAnswers, type ClusterFinding, type SilentNode, wantsDisk } from './answers';
 import { type NodeState } from './duties';
 import { STARTERS } from './read-duties';

@@ -1,9 +1,9 @@
 /** Whether the file system, the floating address and the services run where the resource file wants them. */
-import { udrbd } from '../control/diagnosis/commands';
-import { listed, type Step, Weight } from '../control/diagnosis/finding';
-import { sizeText } from '../control/diagnosis/quantities';
-import { releaseStep } from '../control/diagnosis/pacemaker-findings';
-import { shellWord } from '../control/program/shell';
+import { udrbd } from '../diagnosis/commands';
+import { listed, type Step, Weight } from '../diagnosis/finding';
+import { sizeText } from '../diagnosis/quantities';
+import { releaseStep } from '../diagnosis/pacemaker-findings';
+import { shellWord } from '../program/shell';
 import {
   type ClusterAnswers,
   type ClusterFinding,

@@ -1,7 +1,7 @@
 /** The files in which a host remembers that it is drained, and what was notified. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { stateFolderOf } from '../control/channel/last-known-disk';
+import { stateFolderOf } from '../host-files/last-known-disk';
 import { type NotifyRecord } from './duties';
 
 export const drainedFile = (runDirectory: string): string =>

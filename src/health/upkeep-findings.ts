@@ -1,8 +1,8 @@
 /** Whether backups, scrubs and notifications happen as the resource file wants them. */
-import { udrbd } from '../control/diagnosis/commands';
-import { Weight } from '../control/diagnosis/finding';
-import { clock } from '../control/diagnosis/quantities';
-import { shellWord } from '../control/program/shell';
+import { udrbd } from '../diagnosis/commands';
+import { Weight } from '../diagnosis/finding';
+import { clock } from '../diagnosis/quantities';
+import { shellWord } from '../program/shell';
 import {
   type ClusterAnswers,
   type ClusterFinding,

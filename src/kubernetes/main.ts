@@ -1,7 +1,7 @@
 /** The program udrbd-node, which the Helm chart runs in its pods and on the nodes (docs/kubernetes.md). */
 import fs from 'node:fs';
 import { Command } from 'commander';
-import { errorMessage } from '../control/program/system-error';
+import { errorMessage } from '../program/system-error';
 import { attend } from './container/attend';
 import { loopList } from './container/loop-list';
 import { provideTools } from './container/tools';

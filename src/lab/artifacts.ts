@@ -1,7 +1,7 @@
 /** What is left of a lab for those who look at a failed job: configuration, logs, events with times, the last status. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Started, startProgram } from '../control/program/run-to-end';
+import { type Started, startProgram } from '../program/run-to-end';
 import { hostState } from './daemons';
 import { type Lab, LabError } from './lab';
 import { hostEnvironment, type LabHost } from './lab-host';

@@ -1,8 +1,9 @@
 /** Ending what runs on the hosts of a lab. Only our own programs that serve or use one of its run directories are touched. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { isServed } from '../control/channel/host-lock';
-import { noRestartFile } from '../control/channel/run-directory';
+import { setTimeout as pause } from 'node:timers/promises';
+import { isServed } from '../host-files/host-lock';
+import { noRestartFile } from '../host-files/run-directory';
 import { type LabHost } from './lab-host';
 
 /** Milliseconds a daemon gets to take its resources down. */
@@ -12,7 +13,6 @@ const POLL = 20;
 const ASK_AGAIN = 1_000;
 /** Looks that must find nobody: who is just being started has no environment to be known by for a moment. */
 const LOOKS = 4;
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 type Place = Pick<LabHost, 'runDirectory'>;
 

@@ -1,7 +1,7 @@
 /** Which disks a host of the lab has. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import { type DiskRecord, EVERY_DISK, readFailures } from '../daemon/lab-failures/failure-files';
 import { disksOf, type LabHost } from './lab-host';
 

@@ -1,7 +1,7 @@
 /** What drbdsetup and drbdadm do and say on a host, in this process: starting programs takes longer than most of what they do. */
-import { ControlError } from '../control/channel/control-error';
-import { STARTS_ONLY } from '../control/channel/start-daemon';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { ControlError } from '../program/control-error';
+import { STARTS_ONLY } from '../channel/start-daemon';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import { runDrbdadm } from '../drbdadm/run';
 import { sharedConnections } from '../drbdsetup/connections';
 import { sortedForDisplay } from '../drbdsetup/display-order';

@@ -1,7 +1,7 @@
 /** A host of the lab: a directory with everything that a machine would have for DRBD. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { nodeFolders } from '../control/program/node-folder';
+import { nodeFolders } from '../program/node-folder';
 import { failureDirectory } from '../daemon/lab-failures/failure-files';
 
 export interface LabHost {

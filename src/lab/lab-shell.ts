@@ -1,8 +1,8 @@
 /** A program or a shell on a host of the lab, as if one had logged in there. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { shellStatus, startProgram } from '../control/program/run-to-end';
-import { errorCode } from '../control/program/system-error';
+import { shellStatus, startProgram } from '../program/run-to-end';
+import { errorCode } from '../program/system-error';
 import { hostState } from './daemons';
 import { type Lab, LabError } from './lab';
 import { hostAddresses, hostEnvironment, type LabHost } from './lab-host';

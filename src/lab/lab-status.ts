@@ -1,6 +1,6 @@
 /** What a lab looks like now: hosts, what DRBD says there, links, and the failures that are in force. */
 import path from 'node:path';
-import { type ResourceSnapshot } from '../control/contract/snapshot';
+import { type ResourceSnapshot } from '../contract/snapshot';
 import {
   type DiskFailure,
   failureOfDisk,

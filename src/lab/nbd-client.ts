@@ -1,8 +1,8 @@
 /** NBD on one of Node's sockets: enough to fill a device, read it back and change a little. */
 import net from 'node:net';
-import * as nbd from '../control/channel/nbd-exchanges';
+import * as nbd from '../channel/nbd-exchanges';
 
-export { PIECE } from '../control/channel/nbd-exchanges';
+export { PIECE } from '../channel/nbd-exchanges';
 
 /** Bytes as they come, taken in portions. */
 class Incoming {

@@ -5,7 +5,7 @@ import { hostNames, labConfiguration, type LabShape, optionStatement } from './l
 import { ownLabPlan } from './own-configuration';
 import { MOST_PROXIED_RESOURCES } from './proxied-connections';
 import { makeReady } from './ready-cluster';
-import { say } from './say';
+import { say } from '../program/write-line';
 
 /** DRBD's own limit. */
 export const MOST_HOSTS = 32;

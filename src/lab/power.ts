@@ -1,5 +1,5 @@
 /** Hosts of a lab that crash, freeze, lose their power and come back. */
-import { broughtBack } from '../control/channel/brought-back';
+import { broughtBack } from '../host-files/brought-back';
 import { hostState, killPrograms, killSupervisor, markOff, signalHost } from './daemons';
 import { askDaemon, drbdadm, startDaemons } from './in-this-process';
 import { type Lab, LabError, startCommands } from './lab';

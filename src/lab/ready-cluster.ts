@@ -1,4 +1,5 @@
 /** Brings the hosts of a fresh lab to connected, up-to-date resources by the commands that an administrator types. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { type Condition, whyNot } from './conditions';
 import { type Lab, LabError, startCommands } from './lab';
 import { disksOf, type LabHost } from './lab-host';
@@ -8,7 +9,6 @@ import { type Answer, ask } from './run-on-host';
 
 /** Milliseconds for each host: connections are made one after the other, and there are more of them with each host. */
 const PATIENCE = 20_000;
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 /** How drbdadm is run there. */
 type Drbdadm = (lab: Lab, host: LabHost, ...words: readonly string[]) => Promise<Answer>;

@@ -1,5 +1,5 @@
 /** Running programs on a host of the lab. */
-import { runToEnd } from '../control/program/run-to-end';
+import { runToEnd } from '../program/run-to-end';
 import { hostEnvironment, type LabHost } from './lab-host';
 
 export interface Answer {

@@ -1,11 +1,5 @@
 /** The fields that `lab wait` can wait for, and the values that each can have. */
-import {
-  ConnectionState,
-  DiskState,
-  ReplicationState,
-  Role,
-  WriteOrdering,
-} from '../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role, WriteOrdering } from '../contract/states';
 
 /** A list: one of these words. `reasons`: `no`, or some of these words with commas between them. */
 export type Values = 'flag' | 'number' | 'text' | readonly string[] | { readonly reasons: readonly string[] };

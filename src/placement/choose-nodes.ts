@@ -1,6 +1,6 @@
 /** Where a resource can go, and whether a node can be spared. Pure. */
-import { isConnected } from '../control/diagnosis/finding';
-import { nodeIdOf } from '../control/diagnosis/host-state';
+import { isConnected } from '../diagnosis/finding';
+import { nodeIdOf } from '../diagnosis/host-state';
 import {
   type ClusterAnswers,
   isUpToDate,

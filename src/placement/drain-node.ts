@@ -1,8 +1,8 @@
 /** Takes all resources off a node, and keeps the managers from bringing any back until the drain ends. */
-import { constraintsOf, idOf, parseCib } from '../control/pacemaker/cib';
+import { constraintsOf, idOf, parseCib } from '../diagnosis/cib';
 import { type ClusterAnswers, primariesOf, wantsDisk } from '../health/answers';
 import { servicesTarget } from '../health/systemd-names';
-import { say } from '../lab/say';
+import { say } from '../program/write-line';
 import { ClusterError, survey } from '../status/survey';
 import { managerOf, planDrain } from './choose-nodes';
 import { cloneIn, moveResource } from './move-resource';

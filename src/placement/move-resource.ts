@@ -1,19 +1,12 @@
 /** Moves one resource with its services, by the means of its manager, and checks that it runs there. */
 import { setTimeout as pause } from 'node:timers/promises';
-import {
-  below,
-  configurationOf,
-  drbdPrimitive,
-  idOf,
-  parseCib,
-  whyUnmanaged,
-} from '../control/pacemaker/cib';
+import { below, configurationOf, drbdPrimitive, idOf, parseCib, whyUnmanaged } from '../diagnosis/cib';
 import { printable } from '../drbdadm/why/why-text';
 import { type ClusterAnswers, primariesOf, wantedBy, wantsDisk } from '../health/answers';
 import { type NodeState } from '../health/duties';
 import { partsOf, runsOn } from '../health/service-findings';
 import { servicesTarget } from '../health/systemd-names';
-import { say } from '../lab/say';
+import { say } from '../program/write-line';
 import { ClusterError, survey } from '../status/survey';
 import { managerOf, type Move } from './choose-nodes';
 import { type NodeShell } from './node-shell';

@@ -1,11 +1,11 @@
 /** Runs ordinary commands on the nodes: here, over ssh, or on a host of a lab. */
 import { sameHost } from '../config/host-names';
-import { runToEnd } from '../control/program/run-to-end';
-import { shellWord, sshCommand } from '../control/program/shell';
+import { runToEnd } from '../program/run-to-end';
+import { shellWord, sshCommand } from '../program/shell';
 import { printable } from '../drbdadm/why/why-text';
 import { type Lab } from '../lab/lab';
 import { hostEnvironment, programDirectory } from '../lab/lab-host';
-import { say } from '../lab/say';
+import { say } from '../program/write-line';
 import { ClusterError, ownName } from '../status/survey';
 
 /** Milliseconds after which a command counts as hanging. */

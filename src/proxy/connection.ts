@@ -1,6 +1,6 @@
 /** What `add connection` makes: a link to the far proxy, and on it one DRBD session after the other. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type PageLine } from '../control/channel/page-line';
+import { type PageLine } from '../channel/page-line';
 import { usable } from './codecs/choose';
 import { codecOf, LIBRARIES } from './codecs/codecs';
 import { Inside, type InsideOwner } from './drbd/inside';
@@ -10,8 +10,8 @@ import { type Greeted, Link, type LinkOwner } from './link/link';
 import { Outside, type OutsideOwner, type Surroundings } from './link/outside';
 import { LinkKey } from './link/link-key';
 import { ConnectionLog } from './log';
-import { ProtocolError } from '../control/proxy-settings/proxy-error';
-import { type Settings } from '../control/proxy-settings/settings';
+import { ProtocolError } from '../options/proxy/proxy-error';
+import { type Settings } from '../options/proxy/settings';
 import { type Address, addressText } from './sockets/address';
 import { type SocketChannel } from './sockets/channel';
 

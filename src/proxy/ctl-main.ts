@@ -2,14 +2,14 @@
 import readline from 'node:readline';
 import { Readable } from 'node:stream';
 import tty from 'node:tty';
-import { ControlError } from '../control/channel/control-error';
-import { runDirectoryPath } from '../control/channel/run-directory';
-import { PROXY_KEY } from '../control/channel/secret-key';
-import { writeOutput } from '../control/program/write-output';
+import { ControlError } from '../program/control-error';
+import { runDirectoryPath } from '../host-files/run-directory';
+import { PROXY_KEY } from '../host-files/secret-key';
+import { writeOutput } from '../program/write-output';
 import { ask, startAndAsk } from './control/client';
 import { COMMAND_HELP } from './control/help';
 import { RELEASE, type Reply } from './control/places';
-import { ProxyError } from '../control/proxy-settings/proxy-error';
+import { ProxyError } from '../options/proxy/proxy-error';
 import { scriptText } from './control/script-text';
 
 const HELP = `Usage: drbd-proxy-ctl COMMAND

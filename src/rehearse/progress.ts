@@ -1,6 +1,6 @@
 /** A progress bar on standard error, if that is a terminal. */
 import tty from 'node:tty';
-import { writeOutput } from '../control/program/write-output';
+import { writeOutput } from '../program/write-output';
 
 const WIDTH = 30;
 

@@ -1,7 +1,7 @@
 /** `udrbd rehearse`, from its arguments to its output and exit status. */
 import path from 'node:path';
 import v8 from 'node:v8';
-import { writeOutput } from '../control/program/write-output';
+import { writeOutput } from '../program/write-output';
 import { ThreadPool } from '../simulation/thread-pool';
 import { adviceFor } from './advice';
 import { durationText, estimateSeconds } from './estimate';

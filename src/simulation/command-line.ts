@@ -1,5 +1,5 @@
 /** What `npm run simulate` and `npm run explore` have in common. */
-import { writeOutput } from '../control/program/write-output';
+import { writeOutput } from '../program/write-output';
 import { BadStep } from './history/arguments';
 
 export const print = (line: string): void => writeOutput(1, Buffer.from(`${line}\n`));

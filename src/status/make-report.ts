@@ -1,9 +1,9 @@
 /** From the answers of the nodes to the `Report`. Pure. */
-import { diskStateName, ReplicationState, roleName } from '../control/contract/states';
-import { drbdadm } from '../control/diagnosis/commands';
-import { isConnected, peerName, Weight } from '../control/diagnosis/finding';
-import { nodeIdOf } from '../control/diagnosis/host-state';
-import { progressOf } from '../control/diagnosis/resync-speed';
+import { diskStateName, ReplicationState, roleName } from '../contract/states';
+import { drbdadm } from '../diagnosis/commands';
+import { isConnected, peerName, Weight } from '../diagnosis/finding';
+import { nodeIdOf } from '../diagnosis/host-state';
+import { progressOf } from '../diagnosis/resync-speed';
 import {
   type ClusterAnswers,
   type ClusterFinding,

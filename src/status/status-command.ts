@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander';
 import { widthFor } from '../drbdadm/why/why-text';
 import { type LabChoice } from '../lab/places';
-import { say } from '../lab/say';
+import { say } from '../program/write-line';
 import { makeReport } from './make-report';
 import { statusMetrics, statusText } from './status-text';
 import { labOf, survey } from './survey';

@@ -1,6 +1,6 @@
 /** A `Report` for the terminal, and for Prometheus. */
-import { durationText, sizeText } from '../control/diagnosis/quantities';
-import { labelsOf } from '../control/metrics/metrics-text';
+import { durationText, sizeText } from '../diagnosis/quantities';
+import { labelsOf } from '../metrics/metrics-text';
 import { filled, printable, timeText } from '../drbdadm/why/why-text';
 import { type Report, type ReportFinding, type ReportResource } from '../health/report';
 

@@ -2,9 +2,9 @@
 import os from 'node:os';
 import { loadConfig } from '../config/load-config';
 import { type LoadResult } from '../config/load-types';
-import { hostName } from '../control/channel/run-directory';
-import { udrbd } from '../control/diagnosis/commands';
-import { driverVersion } from '../control/program/driver-version';
+import { hostName } from '../host-files/run-directory';
+import { udrbd } from '../diagnosis/commands';
+import { driverVersion } from '../program/driver-version';
 import { addressFinder } from '../drbdadm/host/local-addresses';
 import { type Answer, askDirectly, hostsToAsk, overSsh, sideBySide } from '../drbdadm/why/ask-cluster';
 import { type LocalHost } from '../drbdadm/why/ask-host';

@@ -1,9 +1,9 @@
 /** `udrbd allow-clear-text`: before a peer goes back to a kernel module or to udrbd 0.2. */
 import fs from 'node:fs';
 import { Command, InvalidArgumentError } from 'commander';
-import { encryptedPeerPaths } from '../control/votes/encrypted-peers';
-import { votesFolderOf } from '../control/votes/vote-files';
-import { say } from '../lab/say';
+import { encryptedPeerPaths } from '../host-files/votes/encrypted-peers';
+import { votesFolderOf } from '../host-files/votes/vote-files';
+import { say } from '../program/write-line';
 
 function nodeId(text: string): number {
   if (!/^\d+$/.test(text) || Number(text) > 31) throw new InvalidArgumentError('A node-id is 0 to 31.');

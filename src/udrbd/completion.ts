@@ -3,7 +3,7 @@ import { Command, type Option } from 'commander';
 import { loadConfig } from '../config/load-config';
 import { loadLab } from '../lab/lab';
 import { chosenDirectory, labName, usualLabs } from '../lab/places';
-import { say } from '../lab/say';
+import { say } from '../program/write-line';
 
 /** The scripts in packaging/completions leave these to the shell. */
 const FILES = ':files';

@@ -2,11 +2,11 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { Command } from 'commander';
-import { nodeFolders } from '../control/program/node-folder';
+import { nodeFolders } from '../program/node-folder';
 import { programDirectory } from '../lab/lab-host';
-import { isInstalled, run } from './join/programs';
-import { putFile, readIfThere, removeFiles } from './join/put-file';
-import { SetupError } from './setup-error';
+import { isInstalled, run } from '../command/programs';
+import { putFile, readIfThere, removeFiles } from '../setup/join/put-file';
+import { SetupError } from '../command/setup-error';
 
 const MARK = "# Written by 'udrbd install-units'.\n";
 const SHIM = '/usr/lib/drbd/scripts/drbd-service-shim.sh';

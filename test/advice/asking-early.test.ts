@@ -1,6 +1,6 @@
 /** `why --cluster` is asked again before the handshakes of its last plan have ended. */
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
-import { type PlanStep } from '../../src/control/diagnosis/cluster/cluster-view';
+import { planCluster } from '../../src/diagnosis/cluster/cluster-plan';
+import { type PlanStep } from '../../src/diagnosis/cluster/cluster-view';
 import { TroubledCluster } from './bad-states';
 import { RESOURCE } from './simulated-node';
 

@@ -1,5 +1,5 @@
 /** A healthy cluster of two to four hosts, and a seed's worth of faults and careless commands that bring it into a bad state. */
-import { DiskState, ReplicationState, Role } from '../../src/control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../src/contract/states';
 import { Cluster } from '../../src/simulation/cluster/cluster';
 import { drbdEngine } from '../../src/simulation/cluster/drbd-engine';
 import { type Layout, layoutOf } from '../../src/simulation/cluster/layout';

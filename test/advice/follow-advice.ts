@@ -1,11 +1,11 @@
 /** An administrator who reads nothing but the text of `drbdadm why --cluster`, and does what it says. */
-import { Role } from '../../src/control/contract/states';
-import { chooseKeeper } from '../../src/control/diagnosis/cluster/choose-keeper';
-import { type ClusterPlan, planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
-import { ClusterView } from '../../src/control/diagnosis/cluster/cluster-view';
-import { generationOf } from '../../src/control/diagnosis/cluster/generations';
-import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
-import { Weight } from '../../src/control/diagnosis/finding';
+import { Role } from '../../src/contract/states';
+import { chooseKeeper } from '../../src/diagnosis/cluster/choose-keeper';
+import { type ClusterPlan, planCluster } from '../../src/diagnosis/cluster/cluster-plan';
+import { ClusterView } from '../../src/diagnosis/cluster/cluster-view';
+import { generationOf } from '../../src/diagnosis/cluster/generations';
+import { diagnoseHost } from '../../src/diagnosis/diagnose';
+import { Weight } from '../../src/diagnosis/finding';
 import { clusterText } from '../../src/drbdadm/why/cluster-text';
 import { TroubledCluster, type Write } from './bad-states';
 import { RESOURCE, type SimulatedNode } from './simulated-node';

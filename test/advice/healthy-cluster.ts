@@ -1,6 +1,6 @@
 /** A healthy cluster whose Primary is alpha, for one chosen fault, and what `why` says on its hosts. */
-import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
-import { type HostState } from '../../src/control/diagnosis/host-state';
+import { diagnoseHost } from '../../src/diagnosis/diagnose';
+import { type HostState } from '../../src/diagnosis/host-state';
 import { whyText } from '../../src/drbdadm/why/why-text';
 import { TroubledCluster } from './bad-states';
 import { type Shape, type SimulatedNode } from './simulated-node';

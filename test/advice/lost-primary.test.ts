@@ -1,5 +1,5 @@
 /** A sync target has voted for a Primary that is lost, and refuses the older third disk. */
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { planCluster } from '../../src/diagnosis/cluster/cluster-plan';
 import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';
 import { RESOURCE } from './simulated-node';
 

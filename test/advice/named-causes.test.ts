@@ -1,7 +1,7 @@
 /** What the engine refuses is named by `why`, by the plan and by the overviews, until its cause has ended. */
-import { type ClusterPlan, planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
-import { type PlanStep } from '../../src/control/diagnosis/cluster/cluster-view';
-import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
+import { type ClusterPlan, planCluster } from '../../src/diagnosis/cluster/cluster-plan';
+import { type PlanStep } from '../../src/diagnosis/cluster/cluster-view';
+import { diagnoseHost } from '../../src/diagnosis/diagnose';
 import { rowsOf, stateText } from '../../src/drbdadm/top/overview';
 import { type TroubledCluster } from './bad-states';
 import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';

@@ -1,11 +1,11 @@
 /** What `why` says on one host, which cannot know who has the newest data. */
 import { execFileSync } from 'node:child_process';
-import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
-import { type HostState } from '../../src/control/diagnosis/host-state';
+import { diagnoseHost } from '../../src/diagnosis/diagnose';
+import { type HostState } from '../../src/diagnosis/host-state';
 import { type TroubledCluster } from './bad-states';
 import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';
 import { RESOURCE, type SimulatedNode } from './simulated-node';
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { planCluster } from '../../src/diagnosis/cluster/cluster-plan';
 import { diskPath } from '../../src/simulation/cluster/requests';
 
 const FORCES = /primary --force|create-md|--quorum|resume-io|discard-my-data/;

@@ -1,6 +1,6 @@
 /** `connect --discard-my-data` was typed on the wrong host, and has not met the peer yet. */
-import { ConnectionState, Role } from '../../src/control/contract/states';
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
+import { ConnectionState, Role } from '../../src/contract/states';
+import { planCluster } from '../../src/diagnosis/cluster/cluster-plan';
 import { type TroubledCluster } from './bad-states';
 import { followAdvice } from './follow-advice';
 import { clusterOf, commandsOf, said, SETTLE } from './healthy-cluster';

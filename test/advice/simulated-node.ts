@@ -1,10 +1,10 @@
 /** A simulated host as an administrator meets it: a configuration, commands, a program that writes, and what `why` would collect. */
 import { eventInText } from '../../src/drbdadm/report/event-in-text';
-import { Journal } from '../../src/control/channel/journal';
-import { isSuccess } from '../../src/control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../src/control/contract/requests';
-import { type ResourceSnapshot, toHex64 } from '../../src/control/contract/snapshot';
-import { type ConfiguredVolume, type HostState } from '../../src/control/diagnosis/host-state';
+import { Journal } from '../../src/host-files/journal';
+import { isSuccess } from '../../src/contract/codes';
+import { type ControlReply, type ControlRequest } from '../../src/contract/requests';
+import { type ResourceSnapshot, toHex64 } from '../../src/contract/snapshot';
+import { type ConfiguredVolume, type HostState } from '../../src/diagnosis/host-state';
 import { type Opener } from '../../src/engine/application-io';
 import { type Host } from '../../src/engine/host';
 import { DeviceFlag } from '../../src/metadata/superblock-flags';

@@ -1,6 +1,6 @@
 /** A shell with drbdadm on a simulated host: each command becomes the requests that the tool sends. It throws for one that it does not know. */
-import { ErrorCode } from '../../src/control/contract/codes';
-import { type ControlRequest } from '../../src/control/contract/requests';
+import { ErrorCode } from '../../src/contract/codes';
+import { type ControlRequest } from '../../src/contract/requests';
 import { attachRequest, connectRequest, forVolume, toPeer } from '../../src/simulation/cluster/requests';
 import { applyActivityLog, createMetadata } from '../../src/simulation/metadata-tool';
 import { RESOURCE as resource, type SimulatedNode } from './simulated-node';

@@ -1,8 +1,8 @@
 /** Causes that no state of DRBD shows: disks that hang or run full, readers, failed fencing, and refusals that are over. */
-import { planCluster } from '../../src/control/diagnosis/cluster/cluster-plan';
-import { diagnoseHost } from '../../src/control/diagnosis/diagnose';
-import { lowSpace, spaceFinder } from '../../src/control/diagnosis/disk-space';
-import { type HostState } from '../../src/control/diagnosis/host-state';
+import { planCluster } from '../../src/diagnosis/cluster/cluster-plan';
+import { diagnoseHost } from '../../src/diagnosis/diagnose';
+import { lowSpace, spaceFinder } from '../../src/diagnosis/disk-space';
+import { type HostState } from '../../src/diagnosis/host-state';
 import { withoutStandbys } from '../../src/drbdadm/why/ask-cluster';
 import { clusterText } from '../../src/drbdadm/why/cluster-text';
 import { type TroubledCluster } from './bad-states';

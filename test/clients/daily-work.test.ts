@@ -1,6 +1,6 @@
 /** docs/status.md and docs/daily-work.md on Debian hosts, under each manager. */
 import fs from 'node:fs';
-import { MANAGERS } from '../../src/udrbd/cluster';
+import { MANAGERS } from '../../src/setup/cluster';
 import { until } from '../until';
 import { pageText } from './page-steps';
 import { Site, whatIsMissingFor } from './site';

@@ -1,5 +1,5 @@
 /** With the timeouts of `udrbd init`, the database moves when its node is lost, and only then. The tests build on each other. */
-import { MANAGERS } from '../../src/udrbd/cluster';
+import { MANAGERS } from '../../src/setup/cluster';
 import { CLIENTS, ManagedDatabase, NODES } from './managed-database';
 import { whatIsMissingFor } from './site';
 

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Manager } from '../../src/udrbd/cluster';
+import { type Manager } from '../../src/setup/cluster';
 import { until } from '../until';
 import { Site } from './site';
 

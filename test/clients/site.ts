@@ -1,8 +1,8 @@
 /** Debian hosts n1 to n4 with sshd and PostgreSQL, at which a user types. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { singleQuoted } from '../../src/control/program/shell';
-import { type Manager } from '../../src/udrbd/cluster';
+import { singleQuoted } from '../../src/program/shell';
+import { type Manager } from '../../src/setup/cluster';
 import { until } from '../until';
 import { DebianHosts, whatIsMissingForHosts } from './debian-hosts';
 

@@ -2,21 +2,21 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { type ControlRequest } from '../../src/control/contract/requests';
+import { type ControlRequest } from '../../src/contract/requests';
 import {
   NO_MEMBERSHIP,
   proposed,
   sameVoters,
   BY_CONFIGURATION,
   newestSet,
-} from '../../src/control/contract/membership';
+} from '../../src/contract/membership';
 import {
   forgetVoter,
   removeVotes,
   type Vote,
   voteFilesOf,
   votesFolderOf,
-} from '../../src/control/votes/vote-files';
+} from '../../src/host-files/votes/vote-files';
 import { HostVotes } from '../../src/daemon/votes/host-votes';
 import { type VoteFolder, voteFolder } from '../../src/daemon/votes/vote-folder';
 import { VoteStore } from '../../src/daemon/votes/vote-store';

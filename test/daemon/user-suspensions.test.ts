@@ -1,4 +1,4 @@
-import { ErrorCode } from '../../src/control/contract/codes';
+import { ErrorCode } from '../../src/contract/codes';
 import { UserSuspensions } from '../../src/daemon/user-suspensions';
 
 /** The state after overlapping suspend-io commands have been answered. */

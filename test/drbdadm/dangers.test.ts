@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { drbdadm as commandLine } from '../../src/control/diagnosis/commands';
+import { drbdadm as commandLine } from '../../src/diagnosis/commands';
 import { folded } from '../../src/drbdadm/top/actions';
 import { shadowWarning } from '../../src/udrbd/shadowed-tools';
 import { scan } from '../../src/language/scanner';

@@ -3,7 +3,7 @@ import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
 import { loadConfig } from '../../src/config/load';
-import { canonicalHost } from '../../src/control/contract/host-address';
+import { canonicalHost } from '../../src/contract/host-address';
 import { shownText } from '../../src/language/diagnostic';
 import { reviewHost } from '../../src/drbdadm/check/review-host';
 import { type Machine, thisMachine } from '../../src/drbdadm/check/this-machine';

@@ -2,13 +2,13 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ControlServer } from '../../src/control/channel/server';
-import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
-import { ConnectionState, Role } from '../../src/control/contract/states';
+import { ControlServer } from '../../src/daemon/control/server';
+import { type ResourceSnapshot } from '../../src/contract/snapshot';
+import { ConnectionState, Role } from '../../src/contract/states';
 import { findLiveCommand } from '../../src/drbdadm/command-line/own-command-table';
 import { runLiveCommand } from '../../src/drbdadm/own-commands/status-commands';
 import { runDrbdsetup } from '../../src/drbdsetup/run';
-import { sampleSnapshot } from '../control/sample-snapshot';
+import { sampleSnapshot } from '../contract/sample-snapshot';
 import { type Answer } from './run-drbdadm';
 import { runDrbdmeta } from '../../src/drbdmeta/run';
 

@@ -1,7 +1,7 @@
 /** The disk of a running daemon, whoever's it is, is not written to by name, link or another minor. */
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
-import { lockNow } from '../../src/control/channel/file-lock';
+import { lockNow } from '../../src/host-files/file-lock';
 import { closeStores } from '../../src/drbdmeta/block-store';
 import { Handover } from '../../src/drbdmeta/handover';
 import { type Host } from '../../src/drbdmeta/host';

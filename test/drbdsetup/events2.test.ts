@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
-import { ControlError } from '../../src/control/channel/control-error';
-import { type ControlEvent } from '../../src/control/contract/events';
+import { ControlError } from '../../src/program/control-error';
+import { type ControlEvent } from '../../src/contract/events';
 import { timestamp } from '../../src/drbdsetup/events2-command';
 import { FakeEngine } from './fake-engine';
 import {

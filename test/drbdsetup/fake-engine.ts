@@ -2,11 +2,11 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ControlError } from '../../src/control/channel/control-error';
-import { type EventReader } from '../../src/control/channel/client';
-import { dumpEvents, type ControlEvent } from '../../src/control/contract/events';
-import { type ControlReply, type ControlRequest } from '../../src/control/contract/requests';
-import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
+import { ControlError } from '../../src/program/control-error';
+import { type EventReader } from '../../src/channel/client';
+import { dumpEvents, type ControlEvent } from '../../src/contract/events';
+import { type ControlReply, type ControlRequest } from '../../src/contract/requests';
+import { type ResourceSnapshot } from '../../src/contract/snapshot';
 import { runDrbdsetup, type ControlConnection, type DrbdsetupIo } from '../../src/drbdsetup/run';
 
 /** For locks; nothing else is there. */

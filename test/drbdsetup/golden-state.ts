@@ -16,7 +16,7 @@ import {
   type ResourceInfo,
   type ResourceSnapshot,
   type SocketAddress,
-} from '../../src/control/contract/snapshot';
+} from '../../src/contract/snapshot';
 import { optionsInContext, type OptionContext } from '../../src/options/catalogue';
 
 export type Attributes = Readonly<Record<string, number | string | null>>;

@@ -2,18 +2,18 @@
  * The message scripts of drbd-utils' own tests (drbdsetup.md 11), fed to our renderers: what its
  * `drbdsetup_instrumented` does with the real ones.
  */
-import { ControlError } from '../../src/control/channel/control-error';
-import { type ControlEvent } from '../../src/control/contract/events';
+import { ControlError } from '../../src/program/control-error';
+import { type ControlEvent } from '../../src/contract/events';
 import {
   type ConnectionSnapshot,
   type DeviceSnapshot,
   type PeerDeviceStatistics,
   type ResourceInfo,
   type ResourceSnapshot,
-} from '../../src/control/contract/snapshot';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/control/contract/states';
+} from '../../src/contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/contract/states';
 import { runDrbdsetup } from '../../src/drbdsetup/run';
-import { type EventReader } from '../../src/control/channel/client';
+import { type EventReader } from '../../src/channel/client';
 
 const defaults = {
   auto_promote: 1,

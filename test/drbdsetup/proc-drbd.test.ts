@@ -1,4 +1,4 @@
-import { ReplicationState } from '../../src/control/contract/states';
+import { ReplicationState } from '../../src/contract/states';
 import { renderProcDrbd, progressLines } from '../../src/drbdsetup/proc-drbd';
 import { FakeEngine } from './fake-engine';
 import { goldenSnapshots, peerDeviceStatistics, type GoldenResource } from './golden-state';

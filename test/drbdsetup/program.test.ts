@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
-import { runningPid } from '../../src/control/channel/run-directory';
+import { runningPid } from '../../src/host-files/run-directory';
 import { endDaemons } from '../end-daemons';
 import { until } from '../until';
 import { withKoffi } from '../with-koffi';
@@ -20,7 +20,7 @@ beforeAll(() => {
   buildSync({
     ...withKoffi,
     absWorkingDir: root,
-    entryPoints: { drbdd: 'test/control/fake-daemon.ts', drbdsetup: 'src/drbdsetup/main.ts' },
+    entryPoints: { drbdd: 'test/channel/fake-daemon.ts', drbdsetup: 'src/drbdsetup/main.ts' },
     outdir: folder,
     outExtension: { '.js': '.cjs' },
     bundle: true,

@@ -8,15 +8,9 @@ import {
   type PeerDeviceSnapshot,
   type ResourceSnapshot,
   type SocketAddress,
-} from '../../src/control/contract/snapshot';
-import {
-  ConnectionState,
-  DiskState,
-  ReplicationState,
-  Role,
-  WriteOrdering,
-} from '../../src/control/contract/states';
-import { promotionOf } from '../../src/control/contract/promotion';
+} from '../../src/contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState, Role, WriteOrdering } from '../../src/contract/states';
+import { promotionOf } from '../../src/contract/promotion';
 import { sortedForDisplay } from '../../src/drbdsetup/display-order';
 import { renderStatusJson } from '../../src/drbdsetup/status-json';
 import { renderStatus } from '../../src/drbdsetup/status-text';

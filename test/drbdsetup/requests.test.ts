@@ -1,4 +1,4 @@
-import { type ControlRequest } from '../../src/control/contract/requests';
+import { type ControlRequest } from '../../src/contract/requests';
 import { FakeEngine } from './fake-engine';
 import { fixture, goldenSnapshots, optionValues, type Attributes, type GoldenRun } from './golden-state';
 

@@ -1,5 +1,5 @@
-import { type ControlEvent } from '../../src/control/contract/events';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/control/contract/states';
+import { type ControlEvent } from '../../src/contract/events';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/contract/states';
 import { pause } from '../until';
 import { FakeEngine } from './fake-engine';
 import { goldenSnapshots } from './golden-state';

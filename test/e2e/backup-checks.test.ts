@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Description } from '../../src/udrbd/backup/description';
+import { type Description } from '../../src/backup/description';
 import { withPrograms } from '../programs';
 import { until } from '../until';
 import { exportedBy } from './alerts';

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { blockDeviceAt } from '../../src/system/device-files';
-import { blockDeviceUnder, fileSystemOf } from '../../src/control/program/file-system-of';
+import { blockDeviceUnder, fileSystemOf } from '../../src/program/file-system-of';
 import { areInstalled, withPrograms } from '../programs';
 import { asRoot } from '../storage';
 import { until } from '../until';

@@ -1,6 +1,6 @@
 /** Who has just closed a device does not hold it open any more, however quickly the next command comes. */
-import { connectToDaemon } from '../../src/control/channel/client';
-import { isSuccess } from '../../src/control/contract/codes';
+import { connectToDaemon } from '../../src/channel/client';
+import { isSuccess } from '../../src/contract/codes';
 import { Cluster } from './cluster';
 
 let cluster: Cluster;

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { noRestartFile } from '../../src/control/channel/run-directory';
+import { noRestartFile } from '../../src/host-files/run-directory';
 import { createLab, destroyLab, type LabPlan } from '../../src/lab/lab';
 import { hostNames, labConfiguration } from '../../src/lab/lab-configuration';
 import { makeReady } from '../../src/lab/ready-cluster';

@@ -6,9 +6,9 @@ import {
   readScrubRecords,
   scrubFileOf,
   scrubFolderOf,
-} from '../../src/control/scrub/records';
+} from '../../src/host-files/scrub/records';
 import { RandomStream } from '../../src/simulation/world/random-stream';
-import { type Report } from '../../src/udrbd/scrub/report';
+import { type Report } from '../../src/scrub/report';
 import { isRelease } from '../depth';
 import { Running } from '../running';
 import { until } from '../until';

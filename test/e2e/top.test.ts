@@ -2,11 +2,11 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { ControlServer } from '../../src/control/channel/server';
-import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
-import { ConnectionState } from '../../src/control/contract/states';
+import { ControlServer } from '../../src/daemon/control/server';
+import { type ResourceSnapshot } from '../../src/contract/snapshot';
+import { ConnectionState } from '../../src/contract/states';
 import { programDirectory } from '../../src/lab/lab-host';
-import { sampleSnapshot } from '../control/sample-snapshot';
+import { sampleSnapshot } from '../contract/sample-snapshot';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { hasTerminal, Terminal } from './terminal';

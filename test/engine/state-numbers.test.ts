@@ -1,5 +1,5 @@
 /** Two rooms that may not import each other have the numbers of DRBD's states: engine and tools mean the same by them. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/contract/states';
 import { CONN, DISK, ROLE } from '../../src/wire/state-word';
 
 test('the states of the control contract are those of the wire', () => {

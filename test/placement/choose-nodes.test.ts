@@ -1,4 +1,4 @@
-import { DiskState } from '../../src/control/contract/states';
+import { DiskState } from '../../src/contract/states';
 import { planDrain, planSpread, whyNeeded, whyNotTo } from '../../src/placement/choose-nodes';
 import { type Sample, sampleAnswers, silence } from '../status/sample-cluster';
 

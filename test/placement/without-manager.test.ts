@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import { testWith } from '../e2e/device-lab';
 import { copiesMounts } from '../mount-turns';
 import { Running } from '../running';
-import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { machinesWithSsh, typed } from '../setup/over-ssh';
 import { until } from '../until';
 
 copiesMounts();

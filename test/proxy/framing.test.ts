@@ -4,7 +4,7 @@ import { ByteQueue } from '../../src/proxy/buffer/byte-queue';
 import { PAGE } from '../../src/proxy/buffer/pages';
 import { chooseCompression } from '../../src/proxy/codecs/choose';
 import { frameHead, FrameReader, MAGIC, messageFrame } from '../../src/proxy/link/frames';
-import { ProtocolError } from '../../src/control/proxy-settings/proxy-error';
+import { ProtocolError } from '../../src/options/proxy/proxy-error';
 import { prose } from './proxies';
 
 function read(pieces: readonly Buffer[]): string {

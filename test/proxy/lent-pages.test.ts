@@ -1,8 +1,8 @@
 /** The daemon's stream writes into the buffer of a real proxy. */
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
-import { PageFile } from '../../src/control/channel/page-file';
-import { pageSocketPath } from '../../src/control/channel/page-line';
+import { PageFile } from '../../src/channel/page-file';
+import { pageSocketPath } from '../../src/channel/page-line';
 import { InputQueue } from '../../src/daemon/network/input-queue';
 import { TcpStream } from '../../src/daemon/network/tcp-stream';
 import { proxyPidPath } from '../../src/proxy/control/places';

@@ -1,7 +1,7 @@
 /** Who may write to a page of the buffer, and when the proxy takes what is there. */
 import fs from 'node:fs';
-import { PageFile, type SharedPage } from '../../src/control/channel/page-file';
-import { NEW, type PageLine } from '../../src/control/channel/page-line';
+import { PageFile, type SharedPage } from '../../src/channel/page-file';
+import { NEW, type PageLine } from '../../src/channel/page-line';
 import { noteGarbage } from '../../src/proxy/buffer/garbage';
 import { Page, PAGE, pageFile } from '../../src/proxy/buffer/pages';
 import { LentPages } from '../../src/proxy/drbd/lent-pages';

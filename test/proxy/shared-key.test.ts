@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { proxyKeyOf } from '../../src/control/channel/secret-key';
+import { proxyKeyOf } from '../../src/host-files/secret-key';
 import { connect, Site } from './proxies';
 
 let [a, b] = [] as unknown as [Site, Site];

@@ -1,15 +1,15 @@
 /** Certificates that expire while their connection is open. */
 import { X509Certificate } from 'node:crypto';
-import { certificateFindings } from '../../src/control/diagnosis/certificates';
-import { type Case } from '../../src/control/diagnosis/finding';
+import { certificateFindings } from '../../src/diagnosis/certificates';
+import { type Case } from '../../src/diagnosis/finding';
 import {
   noteOwnCertificates,
   notePeerCertificate,
   ownCertificates,
   whyOutdated,
 } from '../../src/daemon/network/certificate-dates';
-import { type Cluster } from '../../src/udrbd/cluster';
-import { certificates } from '../../src/udrbd/init/certificates';
+import { type Cluster } from '../../src/setup/cluster';
+import { certificates } from '../../src/setup/init/certificates';
 import { reportMissing } from '../programs';
 import { hasOpenssl } from './certificates';
 

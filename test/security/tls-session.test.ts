@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto';
 import net from 'node:net';
 import tls from 'node:tls';
-import { keyFromSecret } from '../../src/control/channel/secret-key';
+import { keyFromSecret } from '../../src/host-files/secret-key';
 import { MOST_SEALED, TlsError, TlsSession } from '../../src/system/tls-session';
 import { agreeOnEncryption, encryptionField, OfferMarker } from '../../src/wire/encryption-offer';
 

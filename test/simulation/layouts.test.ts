@@ -4,10 +4,10 @@ import path from 'node:path';
 import { OPTION_GROUPS, optionOf } from '../../src/simulation/cluster/option-groups';
 import { layouts, promisedLayouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../src/simulation/history/parse-history';
-import { resourceFile } from '../../src/udrbd/init/resource-file';
+import { resourceFile } from '../../src/setup/init/resource-file';
 import { PINGS } from '../../src/simulation/search/worlds';
-import { TIMEOUTS } from '../../src/udrbd/cluster';
-import { pingOptions } from '../../src/udrbd/timeouts';
+import { TIMEOUTS } from '../../src/setup/cluster';
+import { pingOptions } from '../../src/setup/timeouts';
 
 /** DRBD's defaults where those of a history are others. */
 const DEFAULTS = ['connect-int 10', 'auto-promote yes'];

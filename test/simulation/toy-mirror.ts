@@ -1,5 +1,5 @@
-import { type ControlReply, type ControlRequest } from '../../src/control/contract/requests';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/control/contract/states';
+import { type ControlReply, type ControlRequest } from '../../src/contract/requests';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../src/contract/states';
 import { type ExportListener, type IoWaiter, type OpenWaiter } from '../../src/engine/application-io';
 import { type ByteStream, type Disk, type Endpoint, type EnginePorts, Errno } from '../../src/engine/ports';
 import { INDEX_INTERNAL, superblockByte } from '../../src/metadata/layout';

@@ -1,8 +1,8 @@
 /** `apply` and `remove` while some nodes still have 0.2.0, typed on a node of either version. */
 import fs from 'node:fs';
 import { buildRelease, LAST_RELEASE } from '../earlier-release';
-import { type Machines } from '../udrbd/machines';
-import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { type Machines } from '../setup/machines';
+import { machinesWithSsh, typed } from '../setup/over-ssh';
 
 let machines: Machines;
 afterAll(() => machines.destroy());

@@ -5,15 +5,15 @@
  */
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
-import { type ResourceSnapshot } from '../../src/control/contract/snapshot';
-import { DiskState } from '../../src/control/contract/states';
+import { type ResourceSnapshot } from '../../src/contract/snapshot';
+import { DiskState } from '../../src/contract/states';
 import { forgetConnections, sharedConnections } from '../../src/drbdsetup/connections';
 import { RandomStream } from '../../src/simulation/world/random-stream';
-import { hasHistory } from '../../src/udrbd/file-history';
-import { isEdited } from '../../src/udrbd/join-notes';
-import { type HandEdit, IMPOSSIBLE, POSSIBLE } from '../udrbd/hand-edits';
-import { type Machines } from '../udrbd/machines';
-import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { hasHistory } from '../../src/setup/file-history';
+import { isEdited } from '../../src/setup/join-notes';
+import { type HandEdit, IMPOSSIBLE, POSSIBLE } from '../setup/hand-edits';
+import { type Machines } from '../setup/machines';
+import { machinesWithSsh, typed } from '../setup/over-ssh';
 
 const [first = 1, last = first] = (process.env.UDRBD_SEQUENCES ?? '1').split('-').map(Number);
 const [STEPS, PER_CLUSTER] = [3, 5];

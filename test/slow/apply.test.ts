@@ -2,9 +2,9 @@
 import { spawn } from 'node:child_process';
 import fs from 'node:fs';
 import { isRelease, sample } from '../depth';
-import { IMPOSSIBLE } from '../udrbd/hand-edits';
-import { type Machines } from '../udrbd/machines';
-import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { IMPOSSIBLE } from '../setup/hand-edits';
+import { type Machines } from '../setup/machines';
+import { machinesWithSsh, typed } from '../setup/over-ssh';
 import { until } from '../until';
 
 let machines: Machines;

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { Machines, PORT } from '../udrbd/machines';
+import { Machines, PORT } from '../setup/machines';
 
 let machines: Machines;
 beforeEach(async () => {

@@ -1,7 +1,7 @@
 /** Scrubs on real daemons whose time must follow the damage, not the size. */
 import { spawnSync } from 'node:child_process';
-import { blocksIn } from '../../src/control/scrub/findings';
-import { type Report } from '../../src/udrbd/scrub/report';
+import { blocksIn } from '../../src/host-files/scrub/findings';
+import { type Report } from '../../src/scrub/report';
 import { isRelease } from '../depth';
 import { QuickLab } from '../e2e/quick-lab';
 

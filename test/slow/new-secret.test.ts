@@ -1,7 +1,7 @@
 /** `udrbd init --from RESOURCE --new-secret`, on hosts of this machine. */
 import fs from 'node:fs';
-import { type Machines } from '../udrbd/machines';
-import { machinesWithSsh, typed } from '../udrbd/over-ssh';
+import { type Machines } from '../setup/machines';
+import { machinesWithSsh, typed } from '../setup/over-ssh';
 import { until } from '../until';
 
 jest.setTimeout(900_000);

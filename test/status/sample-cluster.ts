@@ -1,7 +1,7 @@
 /** Answers of nodes n1 to n3 about a healthy resource under Pacemaker, for tests to break. */
-import { Role } from '../../src/control/contract/states';
+import { Role } from '../../src/contract/states';
 import { backupTimer, NOTIFY_TIMER, scrubTimer } from '../../src/health/systemd-names';
-import { sampleSnapshot } from '../control/sample-snapshot';
+import { sampleSnapshot } from '../contract/sample-snapshot';
 
 export const [NOW, HOUR] = [Date.UTC(2027, 0, 8), 3_600_000];
 const NODES = ['n1', 'n2', 'n3'].map((name, nodeId) => ({ name, nodeId }));

@@ -1,7 +1,7 @@
 import fs from 'node:fs';
 import { unpackArchive } from '../../src/drbdadm/report/archive';
 import { withoutSecrets } from '../../src/language/masked-secrets';
-import { Machines } from './machines';
+import { Machines } from '../setup/machines';
 
 const SECRETS = ['k\\"Tr0ub4dor', '\\", \\"Tr0ub4dor', 'Tr0ub4dor\\\\'];
 

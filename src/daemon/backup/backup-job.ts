@@ -1,4 +1,4 @@
-/** A backup and its scratch process on the socket for long jobs (control/channel/backup-line.ts). */
+/** A backup and its scratch process on the socket for long jobs (channel/backup-line.ts). */
 import { type JobContext, type JobKind } from '../jobs/job-server';
 import { Backup } from './backup';
 import { ScratchProcess } from './scratch';

@@ -6,9 +6,9 @@ import {
   type ImageFacts,
   imageSocketPath,
   READ_BITMAP,
-} from '../../control/channel/backup-line';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { errorMessage } from '../../control/program/system-error';
+} from '../../channel/backup-line';
+import { type ResourceSnapshot } from '../../contract/snapshot';
+import { errorMessage } from '../../program/system-error';
 import { type TimerHandle } from '../../engine/ports';
 import { logicalBlockSize } from '../../engine/facts/device-limits';
 import { setOption } from '../../system/sockets';

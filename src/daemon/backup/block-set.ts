@@ -1,5 +1,5 @@
 /** A set of blocks of a device: 16 MiB for each TiB at most, and nothing for pages without a block. */
-import { TRACKED_BLOCK } from '../../control/channel/backup-line';
+import { TRACKED_BLOCK } from '../../channel/backup-line';
 
 export const PAGE_BYTES = 1 << 16;
 const PAGE_BLOCKS = 8 * PAGE_BYTES;

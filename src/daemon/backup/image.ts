@@ -1,5 +1,5 @@
 /** A volume as it was at the moment of the backup, as a read-only device for the NBD server. */
-import { READ_BITMAP } from '../../control/channel/backup-line';
+import { READ_BITMAP } from '../../channel/backup-line';
 import {
   type ExportedDevice,
   type Extent,

@@ -1,14 +1,14 @@
 /** When a disk can be backed up, and how long a write may wait for that. */
-import { type ResourceFacts } from '../../control/contract/refusals';
-import { type DeviceSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
+import { type ResourceFacts } from '../../contract/refusals';
+import { type DeviceSnapshot, type ResourceSnapshot } from '../../contract/snapshot';
 import {
   DiskState,
   diskStateName,
   ReplicationState as Repl,
   Role,
   WriteOrdering,
-} from '../../control/contract/states';
-import { badBlocksText } from '../../control/diagnosis/bad-blocks';
+} from '../../contract/states';
+import { badBlocksText } from '../../diagnosis/bad-blocks';
 
 const AS_TARGET: readonly Repl[] = [
   Repl.StartingSyncT,

@@ -2,7 +2,7 @@
  * What the chunks of a disk held before they were changed. A chunk is saved as soon as it is in memory, so that no write
  * waits for the scratch file unless that falls behind. Beyond that queue it takes one bit for each chunk.
  */
-import { errorText } from '../../control/program/system-error';
+import { errorText } from '../../program/system-error';
 import { giveBack, pooledMemory } from '../../engine/disk/buffer-pool';
 import { type Scratch } from './scratch';
 import { MemoryShare } from '../../engine/memory-budget';

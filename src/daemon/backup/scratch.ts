@@ -2,8 +2,8 @@
  * Where old blocks are kept. The files belong to a process of the command: a file system that hangs would keep the worker
  * from ending or reloading, if that had so much as a descriptor there.
  */
-import { type ScratchCall } from '../../control/channel/backup-line';
-import { type JobLine, type JobRequest } from '../../control/channel/job-line';
+import { type ScratchCall } from '../../channel/backup-line';
+import { type JobLine, type JobRequest } from '../../channel/job-line';
 import { type Job } from '../jobs/job-server';
 
 /** Writes are collected up to so many bytes, and for so many milliseconds. */

@@ -2,8 +2,8 @@
  * The block devices of a host. They follow the engine's devices, one step after the other for each minor, and the
  * answers to requests wait for them: when `drbdadm up` returns the nodes are there, when `down` returns they are gone.
  */
-import { type BlockDeviceFacts, type MissingBlockDevice } from '../../control/contract/refusals';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { type BlockDeviceFacts, type MissingBlockDevice } from '../../contract/refusals';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
 import { type ExportedDevice, type ExportListener } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { OpenEvents } from '../../system/open-events';

@@ -1,7 +1,7 @@
 /** Which front end new block devices get. */
 import fs from 'node:fs';
 import os from 'node:os';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { readMounts } from '../../system/mount-table';
 import { UBLK_CONTROL, UblkFeature, ublkFeatures } from '../../system/ublk';
 import { type BlockDriver } from './block-device-settings';

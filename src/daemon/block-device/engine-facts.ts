@@ -1,10 +1,6 @@
 /** What block devices read from the engine's state. */
-import {
-  type BlockDeviceFacts,
-  type MissingBlockDevice,
-  type ResourceFacts,
-} from '../../control/contract/refusals';
-import { DiskState, Role } from '../../control/contract/states';
+import { type BlockDeviceFacts, type MissingBlockDevice, type ResourceFacts } from '../../contract/refusals';
+import { DiskState, Role } from '../../contract/states';
 import { type Host } from '../../engine/host';
 import { type Device, type Resource } from '../../engine/model/objects';
 import { ioSizesOf } from '../disk/disk-geometry';

@@ -1,6 +1,6 @@
 /** In the supervisor: each file system is frozen by a shell of its own, which thaws it when its input ends, so also if we die. */
 import fs from 'node:fs';
-import { failureOf, startProgram } from '../../control/program/run-to-end';
+import { failureOf, startProgram } from '../../program/run-to-end';
 import { type Holder } from './holders';
 import { type KernelDevice } from './kernel-device';
 import { PROGRAM_ENVIRONMENT } from './run-program';

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { ioctl, ioctlSync, makeBlockNode } from '../../system/device-files';
-import { errorCode } from '../../control/program/system-error';
+import { errorCode } from '../../program/system-error';
 import { checked } from '../../system/libc';
 import { blockIoctl } from '../../system/processor';
 import {

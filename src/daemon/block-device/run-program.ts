@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { runToEnd } from '../../control/program/run-to-end';
+import { runToEnd } from '../../program/run-to-end';
 
 const DIRECTORIES = ['/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 export const PROGRAM_ENVIRONMENT = { PATH: DIRECTORIES.join(':'), LC_ALL: 'C' };

@@ -1,6 +1,6 @@
 /** One minor as a block device: its front end and names, kept in step with the engine's device. */
 import path from 'node:path';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type OpenEvent, type OpenEvents } from '../../system/open-events';

@@ -4,7 +4,7 @@
  * nobody has files open there.
  */
 import fs from 'node:fs';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { type KernelDevice } from './kernel-device';
 import { mountedDevices } from './mounted-devices';
 import { runProgram } from './run-program';

@@ -1,7 +1,7 @@
 /** What a killed daemon has left: FUSE mounts without a server, loop devices over them, ublk devices, nodes and links. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { mountsBelow } from '../../system/mount-table';
 import { detachMount } from '../../system/mounts';
 import { DeviceNode } from './device-node';

@@ -2,9 +2,9 @@
  * `suspend-io` freezes the file systems of all volumes of the resource first: afterwards none could be written back. They stay frozen
  * for as long as that suspension lasts on a Primary.
  */
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
-import { type ControlReply } from '../../control/contract/requests';
-import { errorMessage } from '../../control/program/system-error';
+import { ErrorCode, isSuccess } from '../../contract/codes';
+import { type ControlReply } from '../../contract/requests';
+import { errorMessage } from '../../program/system-error';
 import { isMapperSuspended } from '../disk/disk-geometry';
 import { inTime, SEARCH_PATIENCE } from './in-time';
 import { type KernelDevice } from './kernel-device';

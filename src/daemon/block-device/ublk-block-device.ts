@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { checked } from '../../system/libc';
 import * as ublk from '../../system/ublk';
 import { DaemonRing } from '../disk/daemon-ring';

@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import { crc32c } from '../../metadata/crc32c';
 import { type Digest } from '../../engine/ports';
 import { xxhash64 } from './xxhash64';
-import { type CheckSumName } from '../../control/program/digest-names';
+import { type CheckSumName } from '../../program/digest-names';
 
 const littleEndian = (value: number, size: number): Uint8Array =>
   Uint8Array.from({ length: size }, (_, index) => value >>> (8 * index));

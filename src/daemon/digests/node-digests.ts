@@ -1,6 +1,6 @@
 /** Digests under the names of the kernel's crypto interface; hashes by `node:crypto`. */
 import { createHash, createHmac } from 'node:crypto';
-import { checkSumName, opensslName } from '../../control/program/digest-names';
+import { checkSumName, opensslName } from '../../program/digest-names';
 import { type Digest, type Digests } from '../../engine/ports';
 import { checkSums } from './check-sums';
 

@@ -1,7 +1,7 @@
 /** The calls of the data path on one opened file, done by io_uring or by threads. None of them waits on the event loop. */
 import fs from 'node:fs';
 import { type Log } from '../../engine/ports';
-import { errorCode, errorMessage } from '../../control/program/system-error';
+import { errorCode, errorMessage } from '../../program/system-error';
 import { allocate, RWF_DSYNC, writeDurably } from '../../system/file-calls';
 import { RingOperation, type RingRequest } from '../../system/io-ring';
 import { type AlignedMemory } from '../../system/memory';

@@ -3,8 +3,8 @@
  * devices are claimed by O_EXCL.) The lock belongs to what was opened, so it lasts until the last write has ended.
  */
 import type fs from 'node:fs';
-import { lockSoon } from '../../control/channel/file-lock';
-import { diskLockName, takeNameLock } from '../../control/channel/name-lock';
+import { lockSoon } from '../../host-files/file-lock';
+import { diskLockName, takeNameLock } from '../../host-files/name-lock';
 
 export interface DiskClaim {
   release(): void;

@@ -1,7 +1,7 @@
 /** What the operating system says of a disk's errors: the engine, like the kernel module, only says what it does about them. */
 import os from 'node:os';
 import { getSystemErrorMap } from 'node:util';
-import { errorText } from '../../control/program/system-error';
+import { errorText } from '../../program/system-error';
 import { Errno, type ErrnoCode, type Log, type LogLevel } from '../../engine/ports';
 
 /** Milliseconds for which the same error of one disk is not told again. */

@@ -1,7 +1,7 @@
 /** What kind of thing an opened disk is, and what it can do. Nothing here waits on the event loop. */
 import fs from 'node:fs';
-import { blockDeviceUnder } from '../../control/program/file-system-of';
-import { BLOCK_SIZES } from '../../control/contract/option-refusals';
+import { blockDeviceUnder } from '../../program/file-system-of';
+import { BLOCK_SIZES } from '../../contract/option-refusals';
 import { type Disk } from '../../engine/ports';
 import { onlyTargetOf } from '../../system/device-mapper';
 import { directAlignmentOf, logicalBlockSizeOf, sizeOf } from '../../system/file-calls';

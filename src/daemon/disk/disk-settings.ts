@@ -1,5 +1,5 @@
 /** How the daemon reaches its disks: the variable UDRBD_DISK_IO. */
-import { ControlError } from '../../control/channel/control-error';
+import { ControlError } from '../../program/control-error';
 
 /** `threads`: direct I/O without io_uring. `cached`: through the page cache, as on a file system without direct I/O. */
 export type DiskIo = 'auto' | 'threads' | 'cached';

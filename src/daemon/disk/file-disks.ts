@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { type FileSpace } from '../../control/diagnosis/disk-space';
-import { errorCode, errorText } from '../../control/program/system-error';
+import { type FileSpace } from '../../diagnosis/disk-space';
+import { errorCode, errorText } from '../../program/system-error';
 import {
   type Disk,
   type DiskOpenFailure,

@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs/promises';
 import path from 'node:path';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { shellWord } from '../../control/program/shell';
-import { volumeFileStem } from '../../control/votes/vote-files';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
+import { shellWord } from '../../program/shell';
+import { volumeFileStem } from '../../host-files/votes/vote-files';
 import { type Host } from '../../engine/host';
 import { type Device } from '../../engine/model/objects';
 import { type KnownDisks } from '../../engine/ports';

@@ -3,8 +3,8 @@
  * start, so it is detached, unless it may be the last copy.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { DiskState } from '../../control/contract/states';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
+import { DiskState } from '../../contract/states';
 import { hasUpToDatePeerDisk } from '../../engine/facts/derived';
 import { type Device } from '../../engine/model/objects';
 import { type Log } from '../../engine/ports';

@@ -1,6 +1,6 @@
 /** A resize that another node began moves our meta-data too, and no `drbdsetup check-resize` runs here. */
-import { lastKnownDiskFile, rememberDisk } from '../../control/channel/last-known-disk';
-import { errorText } from '../../control/program/system-error';
+import { lastKnownDiskFile, rememberDisk } from '../../host-files/last-known-disk';
+import { errorText } from '../../program/system-error';
 import { type HostSettings } from '../../engine/model/objects';
 import { type Log } from '../../engine/ports';
 

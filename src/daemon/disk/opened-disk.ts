@@ -4,10 +4,10 @@
  */
 import fs from 'node:fs';
 import { promisify } from 'node:util';
-import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
+import { type FileSpace, unallocatedIn } from '../../diagnosis/disk-space';
 import { type Disk, type DiskWaiter, Errno, type ErrnoCode, type SeekWaiter } from '../../engine/ports';
 import { fileSystemSpaceOf, knownLinksOf, knownSizeOf, seek } from '../../system/file-calls';
-import { fileSystemOf } from '../../control/program/file-system-of';
+import { fileSystemOf } from '../../program/file-system-of';
 import { type InputQueue } from '../network/input-queue';
 import { type ThreadCalls } from './disk-calls';
 import { type DiskErrorLog } from './disk-error-log';

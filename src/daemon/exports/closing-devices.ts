@@ -2,7 +2,7 @@
  * Closing a device takes until its writes are done, acknowledgements of peers included. Whoever closes a kernel's device
  * waits for that in close(2), and the next command finds it closed. An NBD client has gone by then, so the command waits.
  */
-import { type ControlRequest } from '../../control/contract/requests';
+import { type ControlRequest } from '../../contract/requests';
 import { type Host } from '../../engine/host';
 import { type Device } from '../../engine/model/objects';
 

@@ -4,8 +4,8 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { socketPath } from '../../control/channel/run-directory';
-import { errorMessage } from '../../control/program/system-error';
+import { socketPath } from '../../host-files/run-directory';
+import { errorMessage } from '../../program/system-error';
 import { type ExportedDevice, type ExportListener } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';

@@ -3,8 +3,8 @@
  * above them, and waits for their users to go. It goes on without that only after a stated time, or when asked again.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { ControlError } from '../../control/channel/control-error';
-import { errorMessage } from '../../control/program/system-error';
+import { ControlError } from '../../program/control-error';
+import { errorMessage } from '../../program/system-error';
 import { type ExportedDevice } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
 import { type DeviceUse, usersOf } from '../block-device/device-use';

@@ -5,7 +5,7 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import { createInterface } from 'node:readline';
-import { inContainerFile, socketPath } from '../../control/channel/run-directory';
+import { inContainerFile, socketPath } from '../../host-files/run-directory';
 import { asOwnHelper, type HandlerEnd, type HandlerPrograms, type OwnHelper } from './handler-programs';
 
 type Call = readonly [command: string, resource: string, environment: Readonly<Record<string, string>>];

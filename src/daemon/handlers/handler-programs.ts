@@ -2,9 +2,9 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { nodeFolders } from '../../control/program/node-folder';
-import { shellStatus, startProgram } from '../../control/program/run-to-end';
-import { errorMessage } from '../../control/program/system-error';
+import { nodeFolders } from '../../program/node-folder';
+import { shellStatus, startProgram } from '../../program/run-to-end';
+import { errorMessage } from '../../program/system-error';
 import { ConfiguredHandlers } from './configured-handlers';
 
 /** Programs started and not yet at an end. More only wait for each other's processor time. */

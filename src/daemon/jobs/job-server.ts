@@ -1,10 +1,10 @@
-/** The daemon's end of the socket for long jobs (control/channel/job-line.ts). */
+/** The daemon's end of the socket for long jobs (channel/job-line.ts). */
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { decodeJobRequest } from '../../control/channel/job-codec';
-import { type JobFailure, JobLine, type JobRequest, jobSocketPath } from '../../control/channel/job-line';
-import { errorMessage } from '../../control/program/system-error';
+import { decodeJobRequest } from '../../channel/job-codec';
+import { type JobFailure, JobLine, type JobRequest, jobSocketPath } from '../../channel/job-line';
+import { errorMessage } from '../../program/system-error';
 import { type Host } from '../../engine/host';
 import { type Log } from '../../engine/ports';
 import { type ListeningSocket, listenPrivately } from '../../system/listening-socket';

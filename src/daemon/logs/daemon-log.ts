@@ -3,8 +3,8 @@
  * of every level that is written out when the daemon ends by an error of its own.
  */
 import path from 'node:path';
-import { type LoggedEvent } from '../../control/contract/logged-events';
-import { journalOf, type Journal } from '../../control/channel/journal';
+import { type LoggedEvent } from '../../contract/logged-events';
+import { journalOf, type Journal } from '../../host-files/journal';
 import { type Log, type LogLevel } from '../../engine/ports';
 import { KernelLog } from './kernel-log';
 import { LogFile, type LogTarget, standardError } from './log-targets';

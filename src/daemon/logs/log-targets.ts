@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { errorCode } from '../../control/program/system-error';
+import { errorCode } from '../../program/system-error';
 import { LineQueue } from './line-queue';
 
 /** Bytes at which the file is set aside as `drbdd.log.1`. */

@@ -6,7 +6,7 @@ import fs from 'node:fs/promises';
 import path from 'node:path';
 import { type Host } from '../../engine/host';
 import { type Log } from '../../engine/ports';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { type Connection, type Resource } from '../../engine/model/objects';
 
 /** Milliseconds. */

@@ -1,7 +1,7 @@
 /** The module parameter usermode_helper: a file in the run directory that shows the helper program and changes it. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { writeWhole } from '../../control/channel/write-whole';
+import { writeWhole } from '../../host-files/write-whole';
 
 export const helperParameterPath = (runDirectory: string): string =>
   path.join(runDirectory, 'usermode_helper');

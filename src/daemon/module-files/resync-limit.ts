@@ -1,7 +1,7 @@
 /** Where the kernel module's parameter max_parallel_resyncs comes from: the environment, and a file of that name. */
 import path from 'node:path';
-import { ControlError } from '../../control/channel/control-error';
-import { errorMessage } from '../../control/program/system-error';
+import { ControlError } from '../../program/control-error';
+import { errorMessage } from '../../program/system-error';
 import { limitResyncs } from '../../engine/data/resync/parallel-resyncs';
 import { type Host } from '../../engine/host';
 import { type InputQueue } from '../network/input-queue';

@@ -1,8 +1,8 @@
 /** A path is in the network namespace from which it was made, unless its address is the daemon's own (docs/internals/differences.md). */
 import os from 'node:os';
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
-import { plainHost } from '../../control/contract/host-address';
-import { type ChangePath, type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { ErrorCode, isSuccess } from '../../contract/codes';
+import { plainHost } from '../../contract/host-address';
+import { type ChangePath, type ControlReply, type ControlRequest } from '../../contract/requests';
 import { refuse } from '../../engine/admin/answer';
 import { type Host } from '../../engine/host';
 import { type Connection, type Resource } from '../../engine/model/objects';

@@ -2,7 +2,7 @@
 import dns from 'node:dns';
 import fs from 'node:fs';
 import net from 'node:net';
-import { errorCode, errorText } from '../../control/program/system-error';
+import { errorCode, errorText } from '../../program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Endpoint, type Scheduler } from '../../engine/ports';
 import { boundTcpSocket, ListeningSocket, listenPrivately } from '../../system/listening-socket';

@@ -1,6 +1,6 @@
 /** NBD for other machines: where, for whom, and how (UDRBD_NBD_...). */
 import net from 'node:net';
-import { ControlError } from '../../control/channel/control-error';
+import { ControlError } from '../../program/control-error';
 import { type Environment, readTlsSettings, type TlsKeys } from './tls-settings';
 
 export interface NetworkSettings {

@@ -4,7 +4,7 @@
  */
 import { type Socket } from 'node:net';
 import tls from 'node:tls';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import {
   HandshakeFlag,
   MAX_OPTION,

@@ -2,8 +2,8 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import tls from 'node:tls';
-import { ControlError } from '../../control/channel/control-error';
-import { errorMessage, errorText } from '../../control/program/system-error';
+import { ControlError } from '../../program/control-error';
+import { errorMessage, errorText } from '../../program/system-error';
 import { revocationLists } from '../network/revocation-lists';
 
 export type Environment = Readonly<Record<string, string | undefined>>;

@@ -1,7 +1,7 @@
 /** When the certificates of a resource with `tls yes` are valid. An open connection outlasts them, and the next one fails. */
 import { X509Certificate } from 'node:crypto';
 import fs from 'node:fs/promises';
-import { type CertificateFacts } from '../../control/contract/refusals';
+import { type CertificateFacts } from '../../contract/refusals';
 import { type KeyFiles } from '../../engine/ports';
 
 type Files = Pick<KeyFiles, 'authorities' | 'certificate'>;

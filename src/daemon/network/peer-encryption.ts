@@ -1,9 +1,9 @@
 /** TLS 1.3 between the daemons of two hosts: each shows a certificate, or both know the shared secret. */
 import fs from 'node:fs';
 import tls from 'node:tls';
-import { ControlError } from '../../control/channel/control-error';
-import { keyFromSecret } from '../../control/channel/secret-key';
-import { errorMessage, errorText } from '../../control/program/system-error';
+import { ControlError } from '../../program/control-error';
+import { keyFromSecret } from '../../host-files/secret-key';
+import { errorMessage, errorText } from '../../program/system-error';
 import { type ByteStream, type Encryption, type EncryptionWaiter, type KeyFiles } from '../../engine/ports';
 import { certificatesOf, type Credentials } from '../../system/tls-session';
 import { noteOwnCertificates, notePeerCertificate } from './certificate-dates';

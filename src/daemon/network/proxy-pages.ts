@@ -5,8 +5,8 @@
 import fs from 'node:fs';
 import type net from 'node:net';
 import { Writable } from 'node:stream';
-import { PAGE, PageFile, type SharedPage } from '../../control/channel/page-file';
-import { connectionName, type LineListener, NEW, PageLine, WAKE_UP } from '../../control/channel/page-line';
+import { PAGE, PageFile, type SharedPage } from '../../channel/page-file';
+import { connectionName, type LineListener, NEW, PageLine, WAKE_UP } from '../../channel/page-line';
 import { type Log } from '../../engine/ports';
 import { connectForMessages, type Message } from '../../system/message-socket';
 import { type Outlet } from './outlet';

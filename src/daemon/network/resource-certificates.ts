@@ -1,6 +1,6 @@
 /** What the certificates mean for a running resource. */
-import { type ResourceFacts } from '../../control/contract/refusals';
-import { ConnectionState } from '../../control/contract/states';
+import { type ResourceFacts } from '../../contract/refusals';
+import { ConnectionState } from '../../contract/states';
 import { tlsFiles } from '../../engine/connection/encrypt-streams';
 import { type Host } from '../../engine/host';
 import { type Connection } from '../../engine/model/objects';

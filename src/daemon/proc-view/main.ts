@@ -4,9 +4,9 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { runToEnd } from '../../control/program/run-to-end';
-import { isServed } from '../../control/channel/host-lock';
-import { runDirectoryPath } from '../../control/channel/run-directory';
+import { runToEnd } from '../../program/run-to-end';
+import { isServed } from '../../host-files/host-lock';
+import { runDirectoryPath } from '../../host-files/run-directory';
 import { bindMount } from '../../system/mounts';
 import { helperParameterPath } from '../module-files/helper-parameter';
 import { blockFolder } from './block-folder';

@@ -1,6 +1,6 @@
 /** /sys/module with `drbd` in it, as programs find it where the module is loaded: `lsmod` reads its users there. */
 import fs from 'node:fs';
-import { DRIVER_VERSION } from '../../control/program/driver-version';
+import { DRIVER_VERSION } from '../../program/driver-version';
 import { type Behind } from './folder-view';
 
 const files = { version: DRIVER_VERSION, initstate: 'live', refcnt: '0', coresize: '0' };

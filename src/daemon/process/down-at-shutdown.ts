@@ -2,9 +2,9 @@
  * A Primary refuses a peer's `down` that would cost it its quorum, and cluster managers try again until they give up. A machine that is
  * shut down leaves all the same, as if it had lost its power: the Primary's I/O then follows `on-no-quorum`.
  */
-import { StateCode } from '../../control/contract/codes';
-import { type ControlReply, type ControlRequest, type Down } from '../../control/contract/requests';
-import { Role } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { type ControlReply, type ControlRequest, type Down } from '../../contract/requests';
+import { Role } from '../../contract/states';
 import { type Host } from '../../engine/host';
 import { type Parts } from '../restart/parts';
 

@@ -4,7 +4,7 @@
  * very processor. Polling goes on only while data keep coming in time, and while no other program keeps the processor busy.
  */
 import os from 'node:os';
-import { ControlError } from '../../control/channel/control-error';
+import { ControlError } from '../../program/control-error';
 
 /** Microseconds to poll. The default covers a flush of a fast disk, or a round trip in a data centre. */
 const [USUAL_WINDOW, LONGEST_WINDOW] = [300, 10_000];

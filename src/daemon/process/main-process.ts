@@ -1,7 +1,7 @@
 /** A service or a container ends with the process that was started for it. So that one is the supervisor, and the worker is its child. */
 import fs from 'node:fs';
-import { isServed } from '../../control/channel/host-lock';
-import { supervisorSocketPath } from '../../control/channel/run-directory';
+import { isServed } from '../../host-files/host-lock';
+import { supervisorSocketPath } from '../../host-files/run-directory';
 import { replaceProgram } from '../../system/descriptors';
 import { connectForMessages } from '../../system/message-socket';
 import { supervisorCommand } from '../restart/own-programs';

@@ -3,7 +3,7 @@
  * between two commands, and ends with the supervisor, or when nobody has needed it for a while.
  */
 import path from 'node:path';
-import { type Started, startProgram } from '../../control/program/run-to-end';
+import { type Started, startProgram } from '../../program/run-to-end';
 
 /** So many commands within so many milliseconds spare more than the start takes. */
 const COMMANDS = 5;

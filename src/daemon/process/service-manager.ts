@@ -1,5 +1,5 @@
 /** Tells systemd, or whoever else sets NOTIFY_SOCKET, when the daemon serves and what it waits for (sd_notify(3)). */
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { type Log } from '../../engine/ports';
 import { sendDatagram } from '../../system/message-socket';
 

@@ -3,8 +3,8 @@
  * that daemon. It hands on the request to end and ends when that daemon does, so that whoever is ordered after
  * the service finds things as if the service had started it.
  */
-import { isServed } from '../../control/channel/host-lock';
-import { runningPid } from '../../control/channel/run-directory';
+import { isServed } from '../../host-files/host-lock';
+import { runningPid } from '../../host-files/run-directory';
 
 /** Milliseconds between two looks. */
 const LOOK = 200;

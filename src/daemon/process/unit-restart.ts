@@ -3,8 +3,8 @@
  * worker does without that one: it starts another supervisor. The next main process then stands for the running daemon.
  */
 import { setTimeout as pause } from 'node:timers/promises';
-import { connectToDaemon } from '../../control/channel/client';
-import { runNow } from '../../control/program/run-to-end';
+import { connectToDaemon } from '../../channel/client';
+import { runNow } from '../../program/run-to-end';
 
 /** Milliseconds. A daemon that does not answer is restarted in earnest. */
 const PATIENCE = 30_000;

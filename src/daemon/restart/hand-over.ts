@@ -1,6 +1,6 @@
 /** The old worker's steps of a reload: stop taking requests, leave the peers so that none can take over, take all down. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
+import { type ResourceSnapshot } from '../../contract/snapshot';
 import { hasPrimaryPeer } from '../../engine/facts/derived';
 import { type Resource } from '../../engine/model/objects';
 import {

@@ -3,7 +3,7 @@
  * descriptors stay open across execve(2), and a file in memory tells what they are.
  */
 import fs from 'node:fs';
-import { type KeptControl } from '../../control/channel/server';
+import { type KeptControl } from '../control/server';
 import {
   closeOnExec,
   memoryFile,

@@ -2,8 +2,8 @@
  * The settings that a reload gives to the next worker. They travel on its command line, which the daemons of all releases
  * pass on, also to the trial start.
  */
-import { ControlError } from '../../control/channel/control-error';
-import { readMetricsPlace } from '../../control/metrics/metrics-place';
+import { ControlError } from '../../program/control-error';
+import { readMetricsPlace } from '../../metrics/metrics-place';
 import { readNetworkSettings } from '../nbd/network-settings';
 import { NOT_ON_TRIAL } from './trial-start';
 

@@ -1,6 +1,6 @@
 /** Starting the other programs of this installation. */
 import path from 'node:path';
-import { daemonCommand } from '../../control/channel/start-daemon';
+import { daemonCommand } from '../../channel/start-daemon';
 
 export function supervisorCommand(): string[] {
   const launcher = daemonCommand({}).at(-1) ?? '';

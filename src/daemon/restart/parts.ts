@@ -1,6 +1,6 @@
 /** The parts of a daemon that a restart works with. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ControlServer } from '../../control/channel/server';
+import { type ControlServer } from '../control/server';
 import { type Host } from '../../engine/host';
 import { type BlockDevices } from '../block-device/block-devices';
 import { type DeviceExports } from '../exports/device-exports';

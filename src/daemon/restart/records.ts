@@ -1,6 +1,6 @@
 /** Keeps the supervisor's record of each resource up to date, and reads those that a worker which died has left. */
 import fs from 'node:fs';
-import { Role } from '../../control/contract/states';
+import { Role } from '../../contract/states';
 import { type FormerBitmap } from '../../engine/bitmap/shared-bitmap';
 import { type Resource } from '../../engine/model/objects';
 import { recordWhileLeaving } from '../../engine/restart/leave-cluster';

@@ -1,11 +1,11 @@
 /** How a daemon begins where another one has stopped, and hands over to the next (docs/restarts.md). */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { noteBroughtBack } from '../../control/channel/brought-back';
-import { ControlError } from '../../control/channel/control-error';
-import { ErrorCode } from '../../control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { errorMessage } from '../../control/program/system-error';
+import { noteBroughtBack } from '../../host-files/brought-back';
+import { ControlError } from '../../program/control-error';
+import { ErrorCode } from '../../contract/codes';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
+import { errorMessage } from '../../program/system-error';
 import { HandOver, reloadObstacle } from './hand-over';
 import { become, type Inheritance } from './inheritance';
 import { atMost, type Parts } from './parts';

@@ -1,6 +1,6 @@
 /** The memory of the bitmaps (engine/bitmap/shared-bitmap.ts): files without a name, which the supervisor holds too. */
 import fs from 'node:fs';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { FormerBitmap } from '../../engine/bitmap/shared-bitmap';
 import { type Log, type SharedMemory } from '../../engine/ports';
 import { memoryFile } from '../../system/descriptors';

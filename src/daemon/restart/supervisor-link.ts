@@ -1,8 +1,8 @@
 /** The worker's connection to its supervisor. The worker starts one if there is none, and tells a new one all that is to be kept. */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { noRestartFile, supervisorSocketPath } from '../../control/channel/run-directory';
-import { errorMessage } from '../../control/program/system-error';
+import { noRestartFile, supervisorSocketPath } from '../../host-files/run-directory';
+import { errorMessage } from '../../program/system-error';
 import { type Log } from '../../engine/ports';
 import { connectForMessages, listenForMessages } from '../../system/message-socket';
 import { reapAll, startProgram } from '../../system/processes';

@@ -2,8 +2,8 @@
  * A disk that was filled from one of several good disks is compared with all of them afterwards, at the pace of a scrub. Until then it is no
  * vote of its own (engine/uuid/copy-record.ts).
  */
-import { BLOCK } from '../../control/scrub/findings';
-import { type ScrubNews } from '../../control/scrub/scrub-line';
+import { BLOCK } from '../../host-files/scrub/findings';
+import { type ScrubNews } from '../../channel/scrub-line';
 import { type Host } from '../../engine/host';
 import { type Log } from '../../engine/ports';
 import { type VolumeCopies } from '../../engine/volume-copies';

@@ -1,5 +1,5 @@
 /** Whether a scrub on this node can judge the disks of a volume. */
-import { listed } from '../../control/diagnosis/finding';
+import { listed } from '../../diagnosis/finding';
 import { type VolumeCopies } from '../../engine/volume-copies';
 
 /** To tell damage from a write on its way, a node has to see every write, and to be able to ask the writer. */

@@ -9,8 +9,8 @@ import {
   type Range,
   type Suspect,
   unpacked,
-} from '../../control/scrub/findings';
-import { type OldData, type ScrubOrder } from '../../control/scrub/scrub-line';
+} from '../../host-files/scrub/findings';
+import { type OldData, type ScrubOrder } from '../../channel/scrub-line';
 import { type ErrnoCode, type Scheduler } from '../../engine/ports';
 import { type Copies, type CopyWatch, type VolumeCopies } from '../../engine/volume-copies';
 import { type Rewriter } from './rewriter';

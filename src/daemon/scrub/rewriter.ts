@@ -2,7 +2,7 @@
  * Puts the right data on the wrong disks. A node can write its own disk; the others only get the writes of a Primary. These go
  * to the good disks too, and change nothing there.
  */
-import { type Range } from '../../control/scrub/findings';
+import { type Range } from '../../host-files/scrub/findings';
 import { type Opener } from '../../engine/application-io';
 import { Errno, type ErrnoCode } from '../../engine/ports';
 import { type CopyWatch, type VolumeCopies } from '../../engine/volume-copies';

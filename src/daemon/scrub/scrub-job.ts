@@ -1,5 +1,5 @@
-/** A scrub on the socket for long jobs (control/scrub/scrub-line.ts). */
-import { type ScrubNews } from '../../control/scrub/scrub-line';
+/** A scrub on the socket for long jobs (channel/scrub-line.ts). */
+import { type ScrubNews } from '../../channel/scrub-line';
 import { type JobContext, type JobKind } from '../jobs/job-server';
 import { Scrub } from './scrub';
 import { type ScrubNotes } from './scrub-notes';

@@ -1,20 +1,20 @@
 /**
- * Passes the findings of scrubs from node to node (control/scrub/shared-findings.ts): when a scrub here has stored some, when
+ * Passes the findings of scrubs from node to node (host-files/scrub/shared-findings.ts): when a scrub here has stored some, when
  * a peer has sent newer ones, and when a peer connects. It logs each change, and never makes the engine wait for a file.
  */
 import { promisify } from 'node:util';
 import zlib from 'node:zlib';
-import { damageText } from '../../control/diagnosis/scrub-findings';
-import { errorMessage } from '../../control/program/system-error';
-import { type VolumeRecord } from '../../control/scrub/findings';
+import { damageText } from '../../diagnosis/scrub-findings';
+import { errorMessage } from '../../program/system-error';
+import { type VolumeRecord } from '../../host-files/scrub/findings';
 import {
   isVolumeRecord,
   readRecordFile,
   scrubFileOf,
   SHARED,
   writeSharedRecords,
-} from '../../control/scrub/records';
-import { emptyRecord, includes, merged } from '../../control/scrub/shared-findings';
+} from '../../host-files/scrub/records';
+import { emptyRecord, includes, merged } from '../../host-files/scrub/shared-findings';
 import { LIMIT } from '../../wire/features';
 import { type JobContext } from '../jobs/job-server';
 

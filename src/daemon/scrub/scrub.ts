@@ -2,9 +2,9 @@
  * One order of `udrbd scrub`. It compares digests of large pieces, and inspects those that differ. It changes no state of the
  * resource and uses only packets of reads and writes, so it can end at any moment. It does no I/O but the engine's.
  */
-import { listed } from '../../control/diagnosis/finding';
-import { BLOCK, endOf, joined, overlaps, type Range, type ReadError } from '../../control/scrub/findings';
-import { type OldData, type ScrubNews, type ScrubOrder } from '../../control/scrub/scrub-line';
+import { listed } from '../../diagnosis/finding';
+import { BLOCK, endOf, joined, overlaps, type Range, type ReadError } from '../../host-files/scrub/findings';
+import { type OldData, type ScrubNews, type ScrubOrder } from '../../channel/scrub-line';
 import { type Host } from '../../engine/host';
 import { type Scheduler } from '../../engine/ports';
 import { type Copies, type VolumeCopies } from '../../engine/volume-copies';

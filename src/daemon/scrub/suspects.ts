@@ -1,6 +1,6 @@
 /** The data that earlier scrubs have found in damaged blocks. Disks that agree on these were resynced, not repaired. */
 import { crc32 } from 'node:zlib';
-import { type Suspect } from '../../control/scrub/findings';
+import { type Suspect } from '../../host-files/scrub/findings';
 import { type Copies } from '../../engine/volume-copies';
 import { type Verdict } from './verdict';
 

@@ -1,5 +1,5 @@
 /** Which copy of a block is right? */
-import { type Damage } from '../../control/scrub/findings';
+import { type Damage } from '../../host-files/scrub/findings';
 import { type Copies } from '../../engine/volume-copies';
 
 export type Verdict = Pick<Damage, 'groups' | 'wrong' | 'wasWrong' | 'kept' | 'unreadable' | 'copiedFrom'>;

@@ -1,7 +1,7 @@
 /** One end of the connection between worker and supervisor: JSON messages, each with a descriptor at most. It never waits. */
 import fs from 'node:fs';
 import os from 'node:os';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { duplicate, memoryFile, readMemoryFile } from '../../system/descriptors';
 import { LONGEST_MESSAGE, type Message, receiveNow, sendMessage } from '../../system/message-socket';
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';

@@ -1,6 +1,6 @@
 /** The program udrbd-supervisor, which only drbdd starts (docs/restarts.md). */
 import fs from 'node:fs';
-import { runDirectoryPath } from '../../control/channel/run-directory';
+import { runDirectoryPath } from '../../host-files/run-directory';
 import { closeOnExec } from '../../system/descriptors';
 import { leaveSession, reap, setIoFlusher } from '../../system/processes';
 import { enlargeThreadPool } from '../disk/thread-share';

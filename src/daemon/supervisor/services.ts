@@ -1,6 +1,6 @@
 /** What the supervisor does for its worker: all that starts a program, looks at other processes, or may wait for the worker's own devices. */
 import fs from 'node:fs';
-import { runDirectoryPath } from '../../control/channel/run-directory';
+import { runDirectoryPath } from '../../host-files/run-directory';
 import { flushPageCache, writeBack } from '../block-device/device-use';
 import { freeze, thaw } from '../block-device/file-system-freeze';
 import { type Holder } from '../block-device/holders';

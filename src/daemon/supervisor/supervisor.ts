@@ -1,11 +1,11 @@
 /** The supervisor of a host: it holds what must outlive a crash of the worker, starts the next worker, and does the worker's errands. */
 import fs from 'node:fs';
-import { noteBroughtBack } from '../../control/channel/brought-back';
-import { lockNow } from '../../control/channel/file-lock';
-import { decodeSupervisorMessage } from '../../control/channel/job-codec';
-import { noRestartFile, supervisorSocketPath } from '../../control/channel/run-directory';
-import { type Started, startProgram } from '../../control/program/run-to-end';
-import { errorMessage } from '../../control/program/system-error';
+import { noteBroughtBack } from '../../host-files/brought-back';
+import { lockNow } from '../../host-files/file-lock';
+import { decodeSupervisorMessage } from '../../channel/job-codec';
+import { noRestartFile, supervisorSocketPath } from '../../host-files/run-directory';
+import { type Started, startProgram } from '../../program/run-to-end';
+import { errorMessage } from '../../program/system-error';
 import { closeOnExec, memoryFile, readMemoryFile, replaceProgram } from '../../system/descriptors';
 import { acceptForMessages, listenForMessages } from '../../system/message-socket';
 import { watchDescriptor } from '../../system/watch-descriptor';

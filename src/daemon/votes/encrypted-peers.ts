@@ -1,6 +1,6 @@
 /** The record of the peers that have encrypted. It is read for each handshake, so a command can clear it by removing the file. */
-import { errorCode, errorText } from '../../control/program/system-error';
-import { encryptedPeerFile, encryptedPeersFolder } from '../../control/votes/encrypted-peers';
+import { errorCode, errorText } from '../../program/system-error';
+import { encryptedPeerFile, encryptedPeersFolder } from '../../host-files/votes/encrypted-peers';
 import { inTime } from '../block-device/in-time';
 import { type VoteFolder, voteFolder } from './vote-folder';
 

@@ -1,11 +1,11 @@
 /** The engine's port for stored votes, and what becomes of them when a resource is renamed, taken down or made anew. */
 import fs from 'node:fs/promises';
-import { type ControlEvent } from '../../control/contract/events';
-import { NO_MEMBERSHIP } from '../../control/contract/membership';
-import { type ResourceFacts } from '../../control/contract/refusals';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { type DeviceSnapshot } from '../../control/contract/snapshot';
-import { isVoteFor, type Vote } from '../../control/votes/vote-files';
+import { type ControlEvent } from '../../contract/events';
+import { NO_MEMBERSHIP } from '../../contract/membership';
+import { type ResourceFacts } from '../../contract/refusals';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
+import { type DeviceSnapshot } from '../../contract/snapshot';
+import { isVoteFor, type Vote } from '../../host-files/votes/vote-files';
 import { type Host } from '../../engine/host';
 import { type EncryptedPeers, type Log, type StoredVotes, type Vote as EngineVote } from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';

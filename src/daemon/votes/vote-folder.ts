@@ -1,8 +1,8 @@
 /** The folder of stored votes. Each call uses one thread at a time, and rejects with what the file system says. */
 import fs from 'node:fs/promises';
 import path from 'node:path';
-import { errorCode } from '../../control/program/system-error';
-import { LONGEST_VOTE, READ_FLAGS } from '../../control/votes/vote-files';
+import { errorCode } from '../../program/system-error';
+import { LONGEST_VOTE, READ_FLAGS } from '../../host-files/votes/vote-files';
 
 export interface VoteFolder {
   readonly path: string;

@@ -1,6 +1,6 @@
 /** A host's votes in memory, written through to their folder. A vote counts as stored only when its file is durable, however long that takes. */
-import { errorText } from '../../control/program/system-error';
-import { parseVote, type Vote, VOTE_SUFFIX, voteFileName, voteText } from '../../control/votes/vote-files';
+import { errorText } from '../../program/system-error';
+import { parseVote, type Vote, VOTE_SUFFIX, voteFileName, voteText } from '../../host-files/votes/vote-files';
 import { inTime } from '../block-device/in-time';
 import { type VoteFolder } from './vote-folder';
 

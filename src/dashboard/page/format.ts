@@ -1,5 +1,5 @@
 /** Numbers and times as the page shows them. */
-import { durationText, sizeText } from '../../control/diagnosis/quantities';
+import { durationText, sizeText } from '../../diagnosis/quantities';
 
 export const bytesText = (bytes: number): string => sizeText(bytes / 512);
 

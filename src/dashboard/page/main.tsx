@@ -1,7 +1,7 @@
 /** The page: asks the server each second, and shows the cluster or one resource. */
 import { render, type VNode } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import { durationText } from '../../control/diagnosis/quantities';
+import { durationText } from '../../diagnosis/quantities';
 import { type PageState } from '../messages';
 import { Findings } from './findings';
 import { counted } from './format';

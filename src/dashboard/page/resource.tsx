@@ -1,7 +1,7 @@
 /** One resource: its problems, copies, services, backups, graphs and what has happened lately. */
 import { type VNode } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
-import { durationText } from '../../control/diagnosis/quantities';
+import { durationText } from '../../diagnosis/quantities';
 import { type Copy, type Report, type ReportResource } from '../../health/report';
 import { type Detail } from '../messages';
 import { Badge, Findings } from './findings';

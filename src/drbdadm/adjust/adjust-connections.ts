@@ -1,6 +1,6 @@
 /** What has to be done to the running connections of a resource (drbdadm.md 11.2, step 5). */
 import { type Address, type Connection, type Path } from '../../config/model';
-import { plainHost } from '../../control/contract/host-address';
+import { plainHost } from '../../contract/host-address';
 import { addressWord } from '../planning/back-end-words';
 import { differingOptions, sameOptions } from './compare-options';
 

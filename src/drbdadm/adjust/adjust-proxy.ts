@@ -1,6 +1,6 @@
 /** `adjust` for DRBD Proxy (drbdadm.md 13.3). */
 import { type Connection, type OptionList, type PluginEntry } from '../../config/model';
-import { fingerprintOf } from '../../control/channel/secret-key';
+import { fingerprintOf } from '../../host-files/secret-key';
 import { findOption } from '../../options/catalogue';
 import { parseConfigNumber } from '../../options/value';
 import { type DeferredList, type Scheduled } from '../planning/deferred-list';

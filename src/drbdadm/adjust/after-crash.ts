@@ -1,8 +1,8 @@
-/** What `up` has to know of resources that the daemon has brought back by itself (control/channel/brought-back.ts). */
+/** What `up` has to know of resources that the daemon has brought back by itself (host-files/brought-back.ts). */
 import fs from 'node:fs';
 import { type Config } from '../../config/model';
-import { broughtBack, forgetBroughtBack } from '../../control/channel/brought-back';
-import { runDirectoryPath, SUPERVISOR_SOCKET } from '../../control/channel/run-directory';
+import { broughtBack, forgetBroughtBack } from '../../host-files/brought-back';
+import { runDirectoryPath, SUPERVISOR_SOCKET } from '../../host-files/run-directory';
 import { ownTool } from '../back-ends/own-tools';
 import { type CommandLine } from '../command-line/command-line';
 import { type Plan } from '../planning/plan';

@@ -1,6 +1,6 @@
 /** A driver of the 8.x series has a drbdadm of its own (drbdadm.md section 1). */
-import { runNow } from '../../control/program/run-to-end';
-import { errorCode } from '../../control/program/system-error';
+import { runNow } from '../../program/run-to-end';
+import { errorCode } from '../../program/system-error';
 import { type DrbdadmIo } from '../run';
 
 /** Hands the whole command line to `drbdadm-84`; 20 if there is none. */

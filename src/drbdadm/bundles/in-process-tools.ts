@@ -1,5 +1,5 @@
 /** What drbdadm runs in this process. */
-import { RequestSkipped } from '../../control/channel/control-error';
+import { RequestSkipped } from '../../program/control-error';
 import { closeStores, forgetMemory } from '../../drbdmeta/block-store';
 import { Handover } from '../../drbdmeta/handover';
 import { realHost } from '../../drbdmeta/host';

@@ -1,3 +1,3 @@
 /** What drbdadm needs to run other programs. */
 export { execa } from 'execa';
-export { shellStatus } from '../../control/program/run-to-end';
+export { shellStatus } from '../../program/run-to-end';

@@ -1,6 +1,6 @@
 /** What `check` finds where a configuration meets machines: disks that two volumes share, ports that are not free. */
 import { type Address, type Config, type Host, type Origin, type Resource } from '../../config/model';
-import { canonicalHost } from '../../control/contract/host-address';
+import { canonicalHost } from '../../contract/host-address';
 import { type Machine } from './this-machine';
 import { type Diagnostic } from '../../language/diagnostic';
 

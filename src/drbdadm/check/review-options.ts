@@ -1,14 +1,14 @@
 /** Options that `up` refuses, by the engine's own rules, and options that the catalogue says do nothing here. */
 import { type Config, type OptionList, type Origin, type Resource } from '../../config/model';
-import { errorCodeText } from '../../control/contract/codes';
+import { errorCodeText } from '../../contract/codes';
 import {
   connectionNameRefusal,
   deviceOptionRefusal,
   netOptionRefusals,
   type OptionRefusal,
   resourceNameRefusal,
-} from '../../control/contract/option-refusals';
-import { knownDigests } from '../../control/program/digest-names';
+} from '../../contract/option-refusals';
+import { knownDigests } from '../../program/digest-names';
 import { type Diagnostic } from '../../language/diagnostic';
 import { findOption, type OptionContext, whyWithoutEffect } from '../../options/catalogue';
 import { defaultText, parseConfigValue } from '../../options/value';

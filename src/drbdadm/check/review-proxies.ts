@@ -7,8 +7,8 @@ import {
   type Proxy,
   type Resource,
 } from '../../config/model';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
-import { Settings } from '../../control/proxy-settings/settings';
+import { ProxyError } from '../../options/proxy/proxy-error';
+import { Settings } from '../../options/proxy/settings';
 import { type Diagnostic } from '../../language/diagnostic';
 import { error } from './review';
 

@@ -6,8 +6,8 @@ import {
   runDirectoryPath,
   runningPid,
   START_PATIENCE,
-} from '../../control/channel/run-directory';
-import { usesDaemonOfNode } from '../../control/channel/start-daemon';
+} from '../../host-files/run-directory';
+import { usesDaemonOfNode } from '../../channel/start-daemon';
 
 /** Milliseconds; the start fails by itself before that. */
 const LONGEST_START = START_PATIENCE + 5000;

@@ -1,5 +1,5 @@
 /** What to do about a back end's complaint: it knows devices and numbers, drbdadm knows what is configured. */
-import { NOT_CREATED } from '../../control/diagnosis/missing-block-device';
+import { NOT_CREATED } from '../../diagnosis/missing-block-device';
 import { type CallResult, type InProcessTool, runInProcess, type RunSettings } from '../back-ends/back-ends';
 import { type BackEndCall } from '../planning/plan';
 import { type TextOutput } from '../text-output';

@@ -1,7 +1,7 @@
 /** `explain RES [OPTION]` for people: defaults, units, and what each option does. */
 import { nearestWord } from '../../config/nearest-word';
 import { type Resource } from '../../config/model';
-import { durationText, sizeText } from '../../control/diagnosis/quantities';
+import { durationText, sizeText } from '../../diagnosis/quantities';
 import { allOptions, optionsInGroup, whyWithoutEffect } from '../../options/catalogue';
 import { type OptionSpec, type Scale } from '../../options/option-spec';
 import { defaultText, parseConfigValue } from '../../options/value';

@@ -10,7 +10,7 @@ import {
 } from '../../config/migrate/migrate';
 import { formatText } from '../../language/format';
 import { machineFiles } from '../../language/read-files';
-import { errorText } from '../../control/program/system-error';
+import { errorText } from '../../program/system-error';
 import { type ExtraCommandLine, plainWords } from '../command-line/own-command-table';
 import { type TextOutput } from '../text-output';
 import { unifiedDiff } from './unified-diff';

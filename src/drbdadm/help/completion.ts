@@ -1,5 +1,5 @@
 /** `completion bash|zsh`: scripts made from the tables of commands and options. */
-import { singleQuoted } from '../../control/program/shell';
+import { singleQuoted } from '../../program/shell';
 import { type OptionSpec } from '../../options/option-spec';
 import { generalOptions } from '../command-line/command-line';
 import { commandSummaries } from './command-summaries';

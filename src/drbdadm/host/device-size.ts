@@ -1,6 +1,6 @@
 /** Sizes of block devices as drbdadm wants to know them. */
 import fs from 'node:fs';
-import { errorText } from '../../control/program/system-error';
+import { errorText } from '../../program/system-error';
 
 /** Size of a block device in sectors of 512 bytes. By number: a node may have another name than the kernel's. */
 function sectorsOf(rdev: number): number {

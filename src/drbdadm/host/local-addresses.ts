@@ -1,7 +1,7 @@
 /** Which addresses are this host's own. */
 import os from 'node:os';
 import { type Address } from '../../config/model';
-import { canonicalHost } from '../../control/contract/host-address';
+import { canonicalHost } from '../../contract/host-address';
 
 /** Addresses of all interfaces that are up, IPv6 ones without zone and in canonical form. */
 function interfaceAddresses(): ReadonlySet<string> {

@@ -1,8 +1,8 @@
 /** Which configuration file a running resource or minor came from (drbdadm.md 4.3): symbolic links in the run directory. */
 import fs from 'node:fs';
 import { isOurs } from '../../../bin/ownership.cjs';
-import { ensureRunDirectory, inContainerFile } from '../../control/channel/run-directory';
-import { usesDaemonOfNode } from '../../control/channel/start-daemon';
+import { ensureRunDirectory, inContainerFile } from '../../host-files/run-directory';
+import { usesDaemonOfNode } from '../../channel/start-daemon';
 import { type Registration } from '../planning/plan';
 
 function linkName(directory: string, what: Registration): string {

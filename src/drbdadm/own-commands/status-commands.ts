@@ -1,8 +1,8 @@
 /** Runs our commands about what runs. They ask the daemon, and compare that with the configuration. */
 import os from 'node:os';
 import { type LoadResult } from '../../config/load-types';
-import { driverVersion } from '../../control/program/driver-version';
-import { isTerminal } from '../../control/program/terminal';
+import { driverVersion } from '../../program/driver-version';
+import { isTerminal } from '../../program/terminal';
 import { type runDrbdsetup } from '../../drbdsetup/run';
 import { configuration } from '../bundles/configuration';
 import {

@@ -1,7 +1,7 @@
 /** drbd-proxy-ctl command lines (drbdadm.md 13.3). */
 import { sameHost } from '../../config/host-names';
 import { type Address, type Connection, type Path, type Proxy, type Resource } from '../../config/model';
-import { PROXY_KEY, proxyKeyOf } from '../../control/channel/secret-key';
+import { PROXY_KEY, proxyKeyOf } from '../../host-files/secret-key';
 import { type BackEndCall, type Step } from './plan';
 import { type Scope } from './scope';
 

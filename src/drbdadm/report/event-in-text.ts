@@ -1,6 +1,6 @@
 /** The event behind a line that has none: one of the kernel module, or of a report that an earlier release wrote. */
-import { StateCode, stateCodeText } from '../../control/contract/codes';
-import { CHANGED, type LoggedEvent } from '../../control/contract/logged-events';
+import { StateCode, stateCodeText } from '../../contract/codes';
+import { CHANGED, type LoggedEvent } from '../../contract/logged-events';
 
 const PLAIN = [
   [/^Split-Brain detected.*unresolved/, 'split-brain'],

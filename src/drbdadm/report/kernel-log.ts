@@ -1,6 +1,6 @@
 /** The kernel's log as a journal: the module's lines are those that the daemon writes. */
-import { Journal } from '../../control/channel/journal';
-import { isRefusalLine } from '../../control/diagnosis/refusals';
+import { Journal } from '../../host-files/journal';
+import { isRefusalLine } from '../../diagnosis/refusals';
 import { eventInText } from './event-in-text';
 
 /** `<3>[  94.658632] drbd r0 b: ...`; the level is there with `dmesg --raw`. */

@@ -5,8 +5,8 @@ import {
   type PeerDeviceSnapshot,
   type ResourceSnapshot,
   type SocketAddress,
-} from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+} from '../../contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 
 type Json = Readonly<Record<string, unknown>>;
 

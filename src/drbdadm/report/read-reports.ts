@@ -1,8 +1,8 @@
 /** The archives of `udrbd report`, as the answers of a cluster. */
 import fs from 'node:fs';
 import v8 from 'node:v8';
-import { type HostState, nodeIdOf } from '../../control/diagnosis/host-state';
-import { errorCode, errorMessage } from '../../control/program/system-error';
+import { type HostState, nodeIdOf } from '../../diagnosis/host-state';
+import { errorCode, errorMessage } from '../../program/system-error';
 import { type ClusterAnswers } from '../../health/answers';
 import { otherNodes, withoutStandbys } from '../why/ask-cluster';
 import { readStateDocument } from '../why/state-document';

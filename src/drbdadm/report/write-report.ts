@@ -2,10 +2,10 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { runNow } from '../../control/program/run-to-end';
+import { runNow } from '../../program/run-to-end';
 import { secretsRemoved } from '../../language/masked-secrets';
-import { hostName, logFilePath, runDirectoryPath } from '../../control/channel/run-directory';
-import { errorMessage } from '../../control/program/system-error';
+import { hostName, logFilePath, runDirectoryPath } from '../../host-files/run-directory';
+import { errorMessage } from '../../program/system-error';
 import { renderShowJson } from '../../drbdsetup/show-json';
 import { readStateDocument } from '../why/state-document';
 import { LARGEST_ARCHIVE, packArchive } from './archive';

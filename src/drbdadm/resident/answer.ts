@@ -1,6 +1,6 @@
 /** The answer to one launcher: what a command says, held back until it has effects. */
 import fs from 'node:fs';
-import { errorCode } from '../../control/program/system-error';
+import { errorCode } from '../../program/system-error';
 import { BEGUN, DECLINED, exitLine, fileLine, type Stream, textLines } from './answer-lines';
 
 /** Characters from which on a file is quicker than a shell that reads byte by byte. */

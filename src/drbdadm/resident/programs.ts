@@ -1,7 +1,7 @@
 /** The programs that the resident stands in for, and which of their commands want a process of their own. */
 import fs from 'node:fs';
 import tty from 'node:tty';
-import { readTypedLine } from '../../control/program/terminal';
+import { readTypedLine } from '../../program/terminal';
 import { runDrbdmeta, runDrbdsetup } from '../bundles/in-process-tools';
 import { findLiveCommand } from '../command-line/own-command-table';
 import { NotHere } from './not-here';

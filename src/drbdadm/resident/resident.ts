@@ -7,10 +7,10 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { runNow } from '../../control/program/run-to-end';
+import { runNow } from '../../program/run-to-end';
 import { isOurs } from '../../../bin/ownership.cjs';
-import { holdsLocks } from '../../control/channel/minor-lock';
-import { runDirectoryPath } from '../../control/channel/run-directory';
+import { holdsLocks } from '../../host-files/minor-lock';
+import { runDirectoryPath } from '../../host-files/run-directory';
 import { forgetEverything } from '../bundles/in-process-tools';
 import { NotHere } from './not-here';
 import { launcherDirectory } from '../run';

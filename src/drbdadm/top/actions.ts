@@ -1,9 +1,9 @@
 /** Commands for a resource: what helps, then what is always possible. */
-import { type Step } from '../../control/diagnosis/finding';
+import { type Step } from '../../diagnosis/finding';
 import { filled } from '../why/why-text';
 import { type Row } from './overview';
 import { styles } from './styles';
-import { drbdadm } from '../../control/diagnosis/commands';
+import { drbdadm } from '../../diagnosis/commands';
 
 export interface Action extends Step {
   /** The host whose command it is; undefined: one that cannot be reached from here, or has to be chosen. */

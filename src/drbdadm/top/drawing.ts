@@ -1,5 +1,5 @@
 /** A resource as a drawing: this host, its peers, and the links between them. */
-import { type ConnectionSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
+import { type ConnectionSnapshot, type ResourceSnapshot } from '../../contract/snapshot';
 import {
   ConnectionState,
   connectionStateName,
@@ -7,9 +7,9 @@ import {
   ReplicationState,
   replicationStateName,
   roleName,
-} from '../../control/contract/states';
-import { peerName } from '../../control/diagnosis/finding';
-import { progressOf } from '../../control/diagnosis/resync-speed';
+} from '../../contract/states';
+import { peerName } from '../../diagnosis/finding';
+import { progressOf } from '../../diagnosis/resync-speed';
 
 const BOX = 4;
 

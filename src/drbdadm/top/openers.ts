@@ -1,6 +1,6 @@
 /** Who has a resource open, as text. */
-import { type DeviceOpener, openerName } from '../../control/contract/openers';
-import { clock } from '../../control/diagnosis/quantities';
+import { type DeviceOpener, openerName } from '../../contract/openers';
+import { clock } from '../../diagnosis/quantities';
 
 /** For a column: a writer if there is one, and how many more there are. */
 export function openersInShort(openers: readonly DeviceOpener[]): string {

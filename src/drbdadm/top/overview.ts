@@ -1,13 +1,13 @@
 /** One line a resource, problems first. Pure: state in, lines out. */
-import { type DeviceOpener } from '../../control/contract/openers';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { ConnectionState, diskStateName, Role, roleName } from '../../control/contract/states';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { type Case, type Finding, peerName, Weight } from '../../control/diagnosis/finding';
-import { durationText, sizeText } from '../../control/diagnosis/quantities';
-import { progressOf } from '../../control/diagnosis/resync-speed';
+import { type DeviceOpener } from '../../contract/openers';
+import { type ResourceSnapshot } from '../../contract/snapshot';
+import { ConnectionState, diskStateName, Role, roleName } from '../../contract/states';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { type Case, type Finding, peerName, Weight } from '../../diagnosis/finding';
+import { durationText, sizeText } from '../../diagnosis/quantities';
+import { progressOf } from '../../diagnosis/resync-speed';
 import { openersInShort } from './openers';
-import { caseOf, type HostState } from '../../control/diagnosis/host-state';
+import { caseOf, type HostState } from '../../diagnosis/host-state';
 
 export interface Row {
   /** Stays with the resource when the order changes. */

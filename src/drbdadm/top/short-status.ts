@@ -1,5 +1,5 @@
 /** `status --short`: one line a resource; `status --watch`: status again and again, on one screen. */
-import { ControlError } from '../../control/channel/control-error';
+import { ControlError } from '../../program/control-error';
 import { type runDrbdsetup } from '../../drbdsetup/run';
 import { HostQuestions, type LocalHost } from '../why/ask-host';
 import { rowsOf, sorted, tableOf } from './overview';

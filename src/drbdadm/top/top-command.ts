@@ -1,7 +1,7 @@
 /** `drbdadm top`: a live overview in a terminal, of this host or of all hosts of a lab. */
-import { runDirectoryPath } from '../../control/channel/run-directory';
-import { ControlError } from '../../control/channel/control-error';
-import { runNow } from '../../control/program/run-to-end';
+import { runDirectoryPath } from '../../host-files/run-directory';
+import { ControlError } from '../../program/control-error';
+import { runNow } from '../../program/run-to-end';
 import { HostQuestions, type LocalHost } from '../why/ask-host';
 import { explainRunning } from '../why/why-command';
 import { type WatchedHost } from './lab-hosts';

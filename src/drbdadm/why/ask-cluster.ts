@@ -1,16 +1,16 @@
 /** Asks the other hosts of some resources: those of a lab directly, all others over ssh. */
-import { ControlError } from '../../control/channel/control-error';
-import { peerName } from '../../control/diagnosis/finding';
+import { ControlError } from '../../program/control-error';
+import { peerName } from '../../diagnosis/finding';
 import {
   type HostState,
   isStandby,
   type NamedNode,
   nodeIdOf,
   type SilentHost,
-} from '../../control/diagnosis/host-state';
-import { runToEnd } from '../../control/program/run-to-end';
-import { shellWord, sshCommand } from '../../control/program/shell';
-import { errorMessage } from '../../control/program/system-error';
+} from '../../diagnosis/host-state';
+import { runToEnd } from '../../program/run-to-end';
+import { shellWord, sshCommand } from '../../program/shell';
+import { errorMessage } from '../../program/system-error';
 import { type ClusterAnswers } from '../../health/answers';
 import { type NodeState } from '../../health/duties';
 import { askHost, type LocalHost } from './ask-host';

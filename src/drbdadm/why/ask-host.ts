@@ -1,17 +1,17 @@
 /** Collects what a host of this machine knows of its resources: from its daemon, its configuration and its detached disks. */
 import { type LoadResult } from '../../config/load-types';
 import { type Resource } from '../../config/model';
-import { connectToDaemon, type ControlClient } from '../../control/channel/client';
-import { ControlError } from '../../control/channel/control-error';
-import { runDirectoryPath } from '../../control/channel/run-directory';
-import { byResource } from '../../control/contract/openers';
-import { type ResourceFacts } from '../../control/contract/refusals';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { spaceFinder } from '../../control/diagnosis/disk-space';
-import { hangingDisks } from '../../control/diagnosis/hanging-io';
-import { type HostState } from '../../control/diagnosis/host-state';
-import { readScrubRecords } from '../../control/scrub/records';
+import { connectToDaemon, type ControlClient } from '../../channel/client';
+import { ControlError } from '../../program/control-error';
+import { runDirectoryPath } from '../../host-files/run-directory';
+import { byResource } from '../../contract/openers';
+import { type ResourceFacts } from '../../contract/refusals';
+import { type ResourceSnapshot } from '../../contract/snapshot';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { spaceFinder } from '../../diagnosis/disk-space';
+import { hangingDisks } from '../../diagnosis/hanging-io';
+import { type HostState } from '../../diagnosis/host-state';
+import { readScrubRecords } from '../../host-files/scrub/records';
 import { type NodeState } from '../../health/duties';
 import { mountHolders } from '../../health/mount-holders';
 import { deviceNumbers, withDuties } from '../../health/read-duties';

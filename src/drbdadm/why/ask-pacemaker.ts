@@ -1,7 +1,7 @@
 /** What Pacemaker on this machine says of its resources. */
 import fs from 'node:fs';
-import { runNow } from '../../control/program/run-to-end';
-import { type Management, managementOf, parseCib } from '../../control/pacemaker/cib';
+import { runNow } from '../../program/run-to-end';
+import { type Management, managementOf, parseCib } from '../../diagnosis/cib';
 
 const STORED = '/var/lib/pacemaker/cib/cib.xml';
 const STOPPED = { reason: 'Pacemaker is stopped', command: 'systemctl start pacemaker' };

@@ -1,7 +1,7 @@
 /** What is wrong on a host, in a line for each resource. */
-import { ControlError } from '../../control/channel/control-error';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { Weight } from '../../control/diagnosis/finding';
+import { ControlError } from '../../program/control-error';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { Weight } from '../../diagnosis/finding';
 import { HostQuestions, type LocalHost } from './ask-host';
 
 /** Empty where its daemon cannot be asked. */

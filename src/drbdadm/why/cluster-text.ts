@@ -1,8 +1,8 @@
 /** What `why --cluster` and `why --from` say, as text: one plan, the findings of all hosts, one timeline. */
-import { type ClusterPlan } from '../../control/diagnosis/cluster/cluster-plan';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { eventWords } from '../../control/diagnosis/event-words';
-import { type HostState } from '../../control/diagnosis/host-state';
+import { type ClusterPlan } from '../../diagnosis/cluster/cluster-plan';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { eventWords } from '../../diagnosis/event-words';
+import { type HostState } from '../../diagnosis/host-state';
 import { type ClusterAnswers, type ClusterFinding } from '../../health/answers';
 import { clusterFindings } from '../../health/findings';
 import { filled, findingText, saveText, stepText, timeText } from './why-text';

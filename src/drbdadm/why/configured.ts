@@ -1,15 +1,15 @@
 /** A resource of drbd.conf as `why` compares it with what runs, and the meta-data of its disks that are not attached. */
 import { type Connection, type Host, type OptionList, type Resource, type Volume } from '../../config/model';
-import { ErrorCode } from '../../control/contract/codes';
-import { type ResourceFacts, type VolumeFacts } from '../../control/contract/refusals';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { Role } from '../../control/contract/states';
+import { ErrorCode } from '../../contract/codes';
+import { type ResourceFacts, type VolumeFacts } from '../../contract/refusals';
+import { type ResourceSnapshot } from '../../contract/snapshot';
+import { Role } from '../../contract/states';
 import {
   type Configured,
   type ConfiguredPeer,
   type ConfiguredVolume,
   type NamedNode,
-} from '../../control/diagnosis/host-state';
+} from '../../diagnosis/host-state';
 import { configuration } from '../bundles/configuration';
 import { type runDrbdmeta } from '../../drbdmeta/run';
 import { metaDataDevice, metaDataIndexForDrbdmeta } from '../planning/back-end-words';

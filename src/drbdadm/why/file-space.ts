@@ -1,7 +1,7 @@
 /** The free space below disks that are files, as the command sees it. */
 import fs from 'node:fs';
-import { type FileSpace, unallocatedIn } from '../../control/diagnosis/disk-space';
-import { fileSystemOf } from '../../control/program/file-system-of';
+import { type FileSpace, unallocatedIn } from '../../diagnosis/disk-space';
+import { fileSystemOf } from '../../program/file-system-of';
 
 /** Empty for a block device, and for what cannot be looked at: other findings tell that. */
 export function fileSpace(path: string): readonly FileSpace[] {

@@ -1,8 +1,8 @@
 /** The states of a host as JSON: what `why --state` prints for `why --cluster`, and what a report keeps. */
 import { eventInText } from '../report/event-in-text';
-import { decodeServerMessage } from '../../control/channel/message-codec';
-import { type HostState } from '../../control/diagnosis/host-state';
-import { isVolumeRecord } from '../../control/scrub/records';
+import { decodeServerMessage } from '../../channel/message-codec';
+import { type HostState } from '../../diagnosis/host-state';
+import { isVolumeRecord } from '../../host-files/scrub/records';
 import { isNotifyRecord } from '../../health/state-files';
 
 const FORMAT = 1;

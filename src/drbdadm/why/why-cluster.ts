@@ -1,8 +1,8 @@
 /** `why --cluster` and `why --from`: the answers of all hosts become one plan for each resource. */
-import { type ClusterPlan, planCluster, type Wishes } from '../../control/diagnosis/cluster/cluster-plan';
-import { ClusterView } from '../../control/diagnosis/cluster/cluster-view';
-import { drbdadm } from '../../control/diagnosis/commands';
-import { listed } from '../../control/diagnosis/finding';
+import { type ClusterPlan, planCluster, type Wishes } from '../../diagnosis/cluster/cluster-plan';
+import { ClusterView } from '../../diagnosis/cluster/cluster-view';
+import { drbdadm } from '../../diagnosis/commands';
+import { listed } from '../../diagnosis/finding';
 import { type ClusterAnswers } from '../../health/answers';
 import { clusterText } from './cluster-text';
 import { WhyError } from './why-error';

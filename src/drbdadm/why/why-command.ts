@@ -1,8 +1,8 @@
 /** `drbdadm why`: what state a resource is in, how that came about, and which command helps. */
-import { ControlError } from '../../control/channel/control-error';
-import { type Wishes } from '../../control/diagnosis/cluster/cluster-plan';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { type HostState, isStandby } from '../../control/diagnosis/host-state';
+import { ControlError } from '../../program/control-error';
+import { type Wishes } from '../../diagnosis/cluster/cluster-plan';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { type HostState, isStandby } from '../../diagnosis/host-state';
 import { readReports } from '../report/read-reports';
 import { type ClusterAnswers } from '../../health/answers';
 import { askCluster } from './ask-cluster';

@@ -1,8 +1,8 @@
 /** `why --json`, and the verdict that `why --check` turns into an exit code. */
-import { type ClusterPlan } from '../../control/diagnosis/cluster/cluster-plan';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { type Finding, type Step, Weight } from '../../control/diagnosis/finding';
-import { type HostState } from '../../control/diagnosis/host-state';
+import { type ClusterPlan } from '../../diagnosis/cluster/cluster-plan';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { type Finding, type Step, Weight } from '../../diagnosis/finding';
+import { type HostState } from '../../diagnosis/host-state';
 import { type ClusterAnswers } from '../../health/answers';
 import { beyondHosts, timeline } from './cluster-text';
 

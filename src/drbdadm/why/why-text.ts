@@ -1,10 +1,10 @@
 /** What `why` says, as text. */
-import { type JournalEntry } from '../../control/contract/journal';
-import { type LinkEncryption, type ResourceSnapshot } from '../../control/contract/snapshot';
-import { eventWords } from '../../control/diagnosis/event-words';
-import { diagnoseHost } from '../../control/diagnosis/diagnose';
-import { type Finding, isConnected, listed, peerName, type Step } from '../../control/diagnosis/finding';
-import { type HostState } from '../../control/diagnosis/host-state';
+import { type JournalEntry } from '../../contract/journal';
+import { type LinkEncryption, type ResourceSnapshot } from '../../contract/snapshot';
+import { eventWords } from '../../diagnosis/event-words';
+import { diagnoseHost } from '../../diagnosis/diagnose';
+import { type Finding, isConnected, listed, peerName, type Step } from '../../diagnosis/finding';
+import { type HostState } from '../../diagnosis/host-state';
 
 const EVENTS = 12;
 const PLAIN_COLUMNS = 80;

@@ -1,6 +1,6 @@
 /** Answers to control requests and the look-ups that refuse unknown objects (engine.md 2.8). */
-import { ErrorCode, isSuccess } from '../../control/contract/codes';
-import { type ControlReply } from '../../control/contract/requests';
+import { ErrorCode, isSuccess } from '../../contract/codes';
+import { type ControlReply } from '../../contract/requests';
 import {
   type Connection,
   type Device,

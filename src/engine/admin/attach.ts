@@ -1,7 +1,7 @@
 /** Attach a disk (engine.md 9.1): open and check, take over its meta-data, agree with the connected peers. */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { type ControlReply } from '../../control/contract/requests';
-import { DiskState, diskStateName } from '../../control/contract/states';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { type ControlReply } from '../../contract/requests';
+import { DiskState, diskStateName } from '../../contract/states';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { handleDiskError } from '../data/disk/disk-errors';

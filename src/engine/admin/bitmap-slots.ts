@@ -1,6 +1,6 @@
 /** Slots of the bitmap for the configured peers (engine.md 9.1, 9.7). */
-import { StateCode } from '../../control/contract/codes';
-import { type ControlReply } from '../../control/contract/requests';
+import { StateCode } from '../../contract/codes';
+import { type ControlReply } from '../../contract/requests';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { lookUpBitmapSlot } from '../model/device-disk';
 import { slotOf, unusedBitmapIndex } from '../model/meta-data';

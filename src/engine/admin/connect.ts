@@ -1,7 +1,7 @@
 /** `connect`, which may follow a `disconnect` that has returned but not reached StandAlone: a handler or a peer may be slow. */
-import { ErrorCode } from '../../control/contract/codes';
-import { type Connect } from '../../control/contract/requests';
-import { ConnectionState } from '../../control/contract/states';
+import { ErrorCode } from '../../contract/codes';
+import { type Connect } from '../../contract/requests';
+import { ConnectionState } from '../../contract/states';
 import { takeConnectOptions } from '../model/connect-options';
 import { type Connection } from '../model/objects';
 import { forgetRefusalOnConnect } from '../model/refusals';

@@ -1,6 +1,6 @@
 /** Graceful and forced detach (engine.md 9.2). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { DiskState } from '../../control/contract/states';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { DiskState } from '../../contract/states';
 import { drainWrites } from '../data/writes/drain-writes';
 import { openersOf } from '../facts/opener-texts';
 import { noteForcedDetach } from '../model/device-disk';

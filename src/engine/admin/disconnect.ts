@@ -1,6 +1,6 @@
 /** Graceful and forced disconnects (engine.md 6.2). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { changeWord } from '../model/change-words';
 import { type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';

@@ -1,5 +1,5 @@
 /** The entry point of control requests: one function per command. */
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
 import { type LoggedObject } from '../model/object-log';
 import { type Device, type HostState } from '../model/objects';
 import { refreshDerivedState } from '../state/transaction';

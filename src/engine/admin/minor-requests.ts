@@ -1,6 +1,6 @@
 /** Requests on a minor (engine.md 9.1-9.7). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { deviceOptionRefusal } from '../../control/contract/option-refusals';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { deviceOptionRefusal } from '../../contract/option-refusals';
 import {
   type ChangeDiskOptions,
   type DeleteMinor,
@@ -9,8 +9,8 @@ import {
   type NewMinor,
   type Outdate,
   type ResumeIo,
-} from '../../control/contract/requests';
-import { DiskState, ReplicationState } from '../../control/contract/states';
+} from '../../contract/requests';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { reconsiderResyncAfter } from '../data/resync/resync-after';
 import { recomputeWriteOrdering } from '../data/writes/receive-epochs';

@@ -1,7 +1,7 @@
 /** new-current-uuid (engine.md 4.11, 9.6). */
-import { ErrorCode } from '../../control/contract/codes';
-import { type NewCurrentUuid } from '../../control/contract/requests';
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { ErrorCode } from '../../contract/codes';
+import { type NewCurrentUuid } from '../../contract/requests';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';

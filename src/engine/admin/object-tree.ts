@@ -1,5 +1,5 @@
 /** Creating and deleting the objects of a resource, with their notifications (engine.md 1.1, 1.6). */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { releaseRetainedWrites } from '../data/writes/retained-writes';
 import { lookUpBitmapSlot } from '../model/device-disk';

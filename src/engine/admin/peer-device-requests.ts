@@ -1,5 +1,5 @@
 /** Requests on peer devices (engine.md 9.4, 9.5, 9.7). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
 import {
   type ChangePeerDeviceOptions,
   type ControlReply,
@@ -7,8 +7,8 @@ import {
   type InvalidateRemote,
   type PauseOrResumeSync,
   type Verify,
-} from '../../control/contract/requests';
-import { ConnectionState, DiskState, ReplicationState, TimeoutType } from '../../control/contract/states';
+} from '../../contract/requests';
+import { ConnectionState, DiskState, ReplicationState, TimeoutType } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { trySuspendActivityLog } from '../data/disk/attach-disk';
 import { setVerifyRange, verifyOf } from '../data/verify/verify-run';

@@ -1,7 +1,7 @@
 /** Requests on connections and paths (engine.md 9.7). */
-import { ErrorCode } from '../../control/contract/codes';
-import { plainHost } from '../../control/contract/host-address';
-import { connectionNameRefusal, netOptionRefusals } from '../../control/contract/option-refusals';
+import { ErrorCode } from '../../contract/codes';
+import { plainHost } from '../../contract/host-address';
+import { connectionNameRefusal, netOptionRefusals } from '../../contract/option-refusals';
 import {
   type ChangeNetOptions,
   type ChangePath,
@@ -9,9 +9,9 @@ import {
   type ForgetPeer,
   type NewPeer,
   type RemovePeer,
-} from '../../control/contract/requests';
-import { type SocketAddress } from '../../control/contract/snapshot';
-import { ConnectionState, Role } from '../../control/contract/states';
+} from '../../contract/requests';
+import { type SocketAddress } from '../../contract/snapshot';
+import { ConnectionState, Role } from '../../contract/states';
 import { sendProtocol, tuneStreams } from '../connection/agree';
 import { tlsFiles } from '../connection/encrypt-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
@@ -29,7 +29,7 @@ import { deletePeer, disconnect } from './disconnect';
 import { createConnection, createPath, destroyPath } from './object-tree';
 import { whenStored } from './stored-result';
 import { noteLeftDisks } from '../state/members';
-import { seatOf } from '../../control/contract/membership';
+import { seatOf } from '../../contract/membership';
 import { forceConfiguredVoters } from '../uuid/change-membership';
 import { differingBlocks } from '../facts/verify-choice';
 import { noteOperatorChooses } from '../model/connect-options';

@@ -1,7 +1,7 @@
 /** resize (engine.md 9.9): agreed by all reachable nodes. Sizes in sectors. */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { type ControlReply, type Resize } from '../../control/contract/requests';
-import { Role } from '../../control/contract/states';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { type ControlReply, type Resize } from '../../contract/requests';
+import { Role } from '../../contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { DDS } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';

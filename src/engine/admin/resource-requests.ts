@@ -1,6 +1,6 @@
 /** new-resource, del-resource, resource-options, rename-resource, primary, secondary, down (engine.md 8.1, 9.7). */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { resourceNameRefusal } from '../../control/contract/option-refusals';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { resourceNameRefusal } from '../../contract/option-refusals';
 import {
   type ChangeResourceOptions,
   type DeleteResource,
@@ -8,8 +8,8 @@ import {
   type NewResource,
   type RenameResource,
   type SetRole,
-} from '../../control/contract/requests';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+} from '../../contract/requests';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { limitText, peerWith84, quorumLimit } from '../drbd84/limits';
 import { isDetached } from '../facts/data-trust';
 import { openerTexts } from '../facts/opener-texts';

@@ -1,7 +1,7 @@
 /** Commands that change meta-data. Their exit code says that the change outlasts a power cut. */
-import { ErrorCode, isSuccess, StateCode } from '../../control/contract/codes';
-import { type ControlReply } from '../../control/contract/requests';
-import { DiskState } from '../../control/contract/states';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
+import { type ControlReply } from '../../contract/requests';
+import { DiskState } from '../../contract/states';
 import { markDirty, syncMetadata, writeBitmap } from '../model/meta-data';
 import { type Device } from '../model/objects';
 import { whenStateOrAfter } from '../model/waiters';

@@ -1,7 +1,7 @@
 /** suspend-io (engine.md 10.6): when it returns, a snapshot of the backing disks holds all that was written. */
-import { ErrorCode } from '../../control/contract/codes';
-import { type SuspendIo } from '../../control/contract/requests';
-import { DiskState } from '../../control/contract/states';
+import { ErrorCode } from '../../contract/codes';
+import { type SuspendIo } from '../../contract/requests';
+import { DiskState } from '../../contract/states';
 import { handleFlushError } from '../data/disk/disk-errors';
 import { writesGoOn } from '../data/writes/drain-writes';
 import { hasIncompleteWrites } from '../data/writes/lost-peer-writes';

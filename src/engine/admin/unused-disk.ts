@@ -1,5 +1,5 @@
 /** Warns of a meta-disk that is too small for the bitmap of the whole disk, and so limits the size of the device. */
-import { isSuccess } from '../../control/contract/codes';
+import { isSuccess } from '../../contract/codes';
 import { SECTOR } from '../../metadata/layout';
 import { type BackingDevice } from '../disk/backing-device';
 import { sizeText } from '../facts/device-size';

@@ -1,5 +1,5 @@
 /** The steps before the first transaction: features, authentication, network settings (wire-protocol.md 7.1-7.3). */
-import { type ConnectionRefusal } from '../../control/contract/refusals';
+import { type ConnectionRefusal } from '../../contract/refusals';
 import { authMessage, CHALLENGE_BYTES } from '../../wire/auth';
 import { agreeOnEncryption, encryptionField } from '../../wire/encryption-offer';
 import { type WireFault } from '../../wire/fault';

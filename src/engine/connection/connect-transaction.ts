@@ -1,6 +1,6 @@
 /** The two-phase commit that takes a connection from Connecting to Connected, and the handling of its failure (engine.md 5.4). */
-import { isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, Role } from '../../control/contract/states';
+import { isSuccess, StateCode, stateCodeText } from '../../contract/codes';
+import { ConnectionState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { primaryCameBack } from '../handshake/lost-primary';
 import { changeWord } from '../model/change-words';

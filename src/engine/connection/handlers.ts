@@ -1,6 +1,6 @@
 /** The handlers of the packets for handshake, transactions and pings. The data path has its own. */
-import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { type PacketName } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';
 import { agreedFlags, UUID_FLAG } from '../../wire/uuids110';

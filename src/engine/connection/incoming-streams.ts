@@ -2,7 +2,7 @@
  * One listener per local endpoint, shared by all paths that have it; an accepted stream goes to the path whose remote
  * host it comes from (wire-protocol.md 4.1).
  */
-import { isSameHost } from '../../control/contract/host-address';
+import { isSameHost } from '../../contract/host-address';
 import { addressKey } from '../model/endpoints';
 import {
   type ByteStream,

@@ -1,7 +1,7 @@
 /** P_SIZES (engine.md 5.5). Sizes in sectors. */
-import { type LoggedEvent } from '../../control/contract/logged-events';
-import { BLOCK_SIZES } from '../../control/contract/option-refusals';
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { type LoggedEvent } from '../../contract/logged-events';
+import { BLOCK_SIZES } from '../../contract/option-refusals';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';

@@ -1,12 +1,6 @@
 /** P_STATE: the peer's view of one volume; the first one of a connection decides the handshake (engine.md 5.6). */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import {
-  ConnectionState,
-  DiskState,
-  diskStateName,
-  ReplicationState,
-  Role,
-} from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, diskStateName, ReplicationState, Role } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire, unpackState } from '../../wire/state-word';

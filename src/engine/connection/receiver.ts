@@ -1,6 +1,6 @@
 /** The life cycle of a connection's streams: establish, agree, receive, clean up, and start again (engine.md 5.1-5.3, 6.1). */
-import { StateCode } from '../../control/contract/codes';
-import { ConnectionState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { ConnectionState } from '../../contract/states';
 import { describeFault } from '../../wire/fault';
 import { PACKET_NAMES, type PacketName, packetSpec, type Stream } from '../../wire/packet-table';
 import { type PacketReader } from '../../wire/reader';

@@ -1,6 +1,6 @@
 /** Opening and closing a device, with automatic promotion and demotion (engine.md 8.2). */
-import { isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isSuccess, StateCode, stateCodeText } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import {
   type ExportedDevice,
   type IoWaiter,

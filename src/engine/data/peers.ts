@@ -1,5 +1,5 @@
 /** What several parts of the data path ask about a peer, or record for it. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { isConnected } from '../facts/derived';
 import { becomes } from '../facts/transitions';
 import { type Connection, type PeerDevice, type Resource } from '../model/objects';

@@ -2,7 +2,7 @@
  * Opening a backing disk and its meta-data with the checks of engine.md 9.1 and metadata.md 2.5, up to and without the
  * first state change of an attach. Failures carry the code of a configuration request and its info text.
  */
-import { ErrorCode } from '../../control/contract/codes';
+import { ErrorCode } from '../../contract/codes';
 import { alBlocks } from '../../metadata/activity-log';
 import {
   alSectors,

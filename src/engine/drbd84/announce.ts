@@ -1,5 +1,5 @@
 /** What a DRBD 8.4 peer is told of us, and when (wire-protocol.md 7.6, 7.8, 7.9). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { FEATURE } from '../../wire/features';
 import { packState, STATE_MASK, stateToWire, unpackState } from '../../wire/state-word';
 import { UUID_FLAG } from '../../wire/uuids110';

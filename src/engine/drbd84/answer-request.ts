@@ -1,6 +1,6 @@
 /** P_STATE_CHG_REQ and P_CONN_ST_CHG_REQ: the change is made at once, or refused (wire-protocol.md 13.8). */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { stateFromWire } from '../../wire/state-word';
 import {

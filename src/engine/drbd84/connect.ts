@@ -2,8 +2,8 @@
  * Connecting without a two-phase commit (wire-protocol.md 7.9). Each side sends sizes, UUIDs and state of all volumes unasked, and
  * decides by itself. DRBD 8.4 connects volume by volume; we collect the results and commit them together.
  */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isOrBecomesAnyTarget } from '../facts/derived';
 import { hasOwnData } from '../facts/node-data';

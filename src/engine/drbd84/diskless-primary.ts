@@ -2,7 +2,7 @@
  * A new current UUID for a diskless Primary. In DRBD 9 that Primary creates it. In 8.4 the Secondary does, when it
  * learns that the Primary has no disk, and the Primary exposes what it is told.
  */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { hasOwnData, reportedBitmapUuid, servesData } from '../facts/node-data';
 import { type PeerDevice } from '../model/objects';
 import { whenStateChanges } from '../model/waiters';

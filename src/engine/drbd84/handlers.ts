@@ -1,5 +1,5 @@
 /** What is done with each packet of a DRBD 8.4 peer. Writes, reads, resync and verify have the handlers of DRBD 9. */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { PROTOCOL_84_MAX } from '../../wire/features';
 import { type PacketName, packetSpec } from '../../wire/packet-table';
 import { type PacketOf } from '../../wire/packets';

@@ -1,6 +1,6 @@
 /** What DRBD 8.4 cannot do. */
-import { StateCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { isVerify } from '../facts/derived';
 import { type Connection, type PeerDevice, type Resource } from '../model/objects';
 import { type ResourceOptions } from '../options';

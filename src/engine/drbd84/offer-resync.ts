@@ -1,6 +1,6 @@
 /** Comparisons that we start while connected. DRBD 8.4 compares again when a state says Negotiating or WFBitMapS/T. */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { peerBitsAwaitChoice, peerDiscards } from '../facts/verify-choice';
 import { expectBitmap } from '../handshake/expect-bitmap';

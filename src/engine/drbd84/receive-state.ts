@@ -1,6 +1,6 @@
 /** P_STATE of a DRBD 8.4 peer (engine.md 18.1). */
-import { isSuccess } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isSuccess } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { type PacketOf } from '../../wire/packets';
 import {
   expectedReplication,

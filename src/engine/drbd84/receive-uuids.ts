@@ -1,5 +1,5 @@
 /** P_UUIDS (wire-protocol.md 7.6). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { adoptPostponedSizes } from '../connection/receive-sizes';

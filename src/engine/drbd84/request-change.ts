@@ -1,6 +1,6 @@
 /** A change that DRBD 9 makes by two-phase commit, as one request and its reply (wire-protocol.md 13.8). */
-import { ErrorCode, isSuccess, StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ErrorCode, isSuccess, StateCode, stateCodeText } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { DDS } from '../../wire/packets';
 import { stateToWire } from '../../wire/state-word';

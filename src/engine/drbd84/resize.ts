@@ -2,8 +2,8 @@
  * Resizing without a two-phase commit (wire-protocol.md 7.5). A node that gets P_SIZES checks its disk's size again, takes the smaller of
  * both, and answers if the sender's size differs from that. Both then start the resync of the new storage by themselves.
  */
-import { StateCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { notePeerDiskTooSmall, receiveSizes as receiveFirstSizes } from '../connection/receive-sizes';
 import { logLine } from '../model/object-log';

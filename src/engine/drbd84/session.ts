@@ -1,5 +1,5 @@
 /** What is kept about a DRBD 8.4 peer while its streams are up. */
-import { ConnectionState, Role } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../contract/states';
 import { sameUuid } from '../model/lineage';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type HandlerResult, pauseReading, reconnectBecause } from '../model/packet-handler';

@@ -1,5 +1,5 @@
 /** Which node is the sync source (engine.md 18.1): DRBD 8.4's comparison, then the policies that both versions share. */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { announcementOutdated, makeView, type View } from '../handshake/handshake-view';
 import { isSplitBrain, type Strategy } from '../handshake/strategy';

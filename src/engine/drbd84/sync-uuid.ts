@@ -2,7 +2,7 @@
  * A resync has a UUID of its own (wire-protocol.md 7.7). The source stores it as its bitmap UUID and sends it; the target waits in
  * WFSyncUUID, takes it as its current UUID, and begins.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { catchUpFromBehind } from '../data/congestion/behind';

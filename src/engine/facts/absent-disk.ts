@@ -2,7 +2,7 @@
  * An absent disk that we know as Outdated or Inconsistent is not a voter. That stops being safe once it may have become UpToDate unnoticed:
  * it would have our current UUID without the writes that follow, and a vote that we do not count.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { isOlder } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';

@@ -3,7 +3,7 @@
  * docs/architecture.md). A disk that lacks the data is left out only when the disks that have them have stored a newer current UUID.
  * What this node believes of a peer's disk is no evidence: that peer may lose power before it has stored any of it.
  */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { type Device, type PeerDevice } from '../model/objects';
 import { bitOf } from '../node-mask';
 import { isConnected } from './derived';

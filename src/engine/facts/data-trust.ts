@@ -1,6 +1,6 @@
 /** Decides whether a disk may be UpToDate (engine.md 2.3, the last three paragraphs). sanitize-disk.ts lists what makes it UpToDate. */
-import { isByConfiguration } from '../../control/contract/membership';
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { isByConfiguration } from '../../contract/membership';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isAnnounced, lineageOf, relationTo, reportsUuid, sameUuid } from '../model/lineage';

@@ -1,5 +1,5 @@
 /** Values derived from state (engine.md 1.5). `side` picks the old or the new half of a change. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { reportsUuid, sameUuid } from '../model/lineage';
 import {
   type Connection,

@@ -1,5 +1,5 @@
 /** Block size and request size limits of a device, in bytes. */
-import { ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../contract/states';
 import { agreedSectorSize } from '../../metadata/sector-size';
 import { FEATURE, LIMIT, maxBioSize as packetLimit, maxDiscardSize } from '../../wire/features';
 import { type Device } from '../model/objects';

@@ -1,5 +1,5 @@
 /** The size of a device (engine.md 9.9). All sizes in sectors. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';

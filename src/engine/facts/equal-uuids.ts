@@ -1,5 +1,5 @@
 /** Out-of-sync bits between disks whose UUIDs alone would start no resync. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { outOfSyncBits, slotBits } from '../model/meta-data';

@@ -2,7 +2,7 @@
  * A far Primary is one that only other nodes reach. Its writes miss us, so a Secondary outdates its disk (engine.md 6.4). Two Primaries
  * that cannot reach each other may both have quorum: the one with the higher node id gives it up.
  */
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { directlyConnected, type PeerDevice, type Resource } from '../model/objects';
 import { type OpenChange } from '../model/state-change';

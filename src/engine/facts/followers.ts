@@ -1,5 +1,5 @@
 /** The peers that take our new current UUID, and confirm it when they have stored it (engine.md 4.6). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sameUuid } from '../model/lineage';
 import { type Device, type PeerDevice } from '../model/objects';

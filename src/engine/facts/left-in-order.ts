@@ -2,8 +2,8 @@
  * A disk that was taken down while no node was Primary still regards itself as UpToDate, and would form a majority with the next disk that
  * leaves. But if that disk has a newer current UUID, both are Outdated when they meet, so the Primary can continue without both.
  */
-import { votesNeeded } from '../../control/contract/quorum';
-import { DiskState } from '../../control/contract/states';
+import { votesNeeded } from '../../contract/quorum';
+import { DiskState } from '../../contract/states';
 import { slotOf, superblockOf } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode } from '../node-mask';

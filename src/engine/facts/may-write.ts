@@ -1,5 +1,5 @@
 /** Whether a device accepts new requests, and whether its disk accepts writes. */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
 
 /** New requests of this device have to wait (engine.md 1.5, "blocked:upper"). */

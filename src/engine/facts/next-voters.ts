@@ -8,8 +8,8 @@ import {
   seatOf,
   type Voters,
   withSeat,
-} from '../../control/contract/membership';
-import { Role } from '../../control/contract/states';
+} from '../../contract/membership';
+import { Role } from '../../contract/states';
 import { type Device, ownNode, type PeerDevice } from '../model/objects';
 import { committedDevice } from '../model/state-change';
 import { hasNode, NO_NODES, nodesIn, nodesOf } from '../node-mask';

@@ -2,7 +2,7 @@
  * What is known of each node's data, and the one decision that follows from it: is a new current UUID needed before the next write
  * (engine.md 4.4)? The evidence is our bitmap UUIDs, the UUIDs that peers have sent, and what note-node-data.ts has recorded.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { isOlder, reportsUuid, sameUuid } from '../model/lineage';

@@ -1,6 +1,6 @@
 /** Who holds a device open: info texts of refused commands (engine.md 8.2). */
-import { StateCode } from '../../control/contract/codes';
-import { type DeviceOpener } from '../../control/contract/openers';
+import { StateCode } from '../../contract/codes';
+import { type DeviceOpener } from '../../contract/openers';
 import { type OpenedBy } from '../model/io-state';
 import { type Device, type Resource } from '../model/objects';
 

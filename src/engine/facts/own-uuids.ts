@@ -1,5 +1,5 @@
 /** The UUIDs that this node presents in a comparison (engine.md 5.4). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { reportsUuid } from '../model/lineage';
 import { hasUnstoredUuid } from '../model/meta-data';

@@ -1,5 +1,5 @@
 /** Which of a device's peers are connected, and have a disk. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type Device, type PeerDevice } from '../model/objects';
 
 export const establishedPeers = ({ peerDevices }: Device): PeerDevice[] =>

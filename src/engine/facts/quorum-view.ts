@@ -1,13 +1,7 @@
 /** Whether a device has quorum (engine.md 3.1), and whether it would have without a peer. */
-import { isByConfiguration, type Seat, seatOf, type Voters } from '../../control/contract/membership';
-import {
-  hasCopies,
-  type QuorumNode,
-  tally,
-  tallyAfterLeaving,
-  votesNeeded,
-} from '../../control/contract/quorum';
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { isByConfiguration, type Seat, seatOf, type Voters } from '../../contract/membership';
+import { hasCopies, type QuorumNode, tally, tallyAfterLeaving, votesNeeded } from '../../contract/quorum';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { relationTo, sameUuid } from '../model/lineage';
 import { type Device, ownNode, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';

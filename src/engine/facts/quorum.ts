@@ -1,7 +1,7 @@
 /** Quorum (engine.md 3) as a decision over plain values. */
-import { type Seat } from '../../control/contract/membership';
-import { type QuorumSetting, type Tally, votesNeeded } from '../../control/contract/quorum';
-import { DiskState } from '../../control/contract/states';
+import { type Seat } from '../../contract/membership';
+import { type QuorumSetting, type Tally, votesNeeded } from '../../contract/quorum';
+import { DiskState } from '../../contract/states';
 
 export interface QuorumPeer {
   /** repl > Off: the peer is reachable now. */

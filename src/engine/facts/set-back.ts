@@ -1,5 +1,5 @@
 /** Has our disk gone back in time, as by a restored snapshot, and what follows from that? See docs/internals/stamps.md. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { NO_STAMP, type Stamp } from '../../metadata/stamps';
 import { lineageOf, relationTo } from '../model/lineage';
 import { type PeerDevice, wantsBitmap } from '../model/objects';

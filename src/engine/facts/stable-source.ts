@@ -1,5 +1,5 @@
 /** Whether a stable sync source is available while we resync from an unstable one (engine.md 5.11). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { reportsUuid } from '../model/lineage';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';

@@ -2,7 +2,7 @@
  * A tiebreaker keeps quorum and never grants it. So that a daemon restart does not cost quorum, the tiebreaker tells a connecting disk
  * whether it has voted with any other disk since this one last had quorum with it (twopc/keep-votes.ts).
  */
-import { ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../contract/states';
 import { type Connection, type PeerDevice, wantsBitmap } from '../model/objects';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesOf } from '../node-mask';
 import { isUnknownTo } from './data-trust';

@@ -1,5 +1,5 @@
 /** Tests for what a state change does: to any condition, or to one field of an object. */
-import { DiskState, type ReplicationState } from '../../control/contract/states';
+import { DiskState, type ReplicationState } from '../../contract/states';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
 
 /** The change makes a condition true, or false. */

@@ -1,5 +1,5 @@
 /** The peer has acknowledged writes that it would lose in a power failure, and that will not be resent. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';
 import { type WriteRequest } from '../model/write-request';

@@ -1,5 +1,5 @@
 /** Current UUIDs under which no write has completed, and which can be taken back (uuid/unused-uuids.ts). */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { lineageOf, remembers, reportsUuid, sameUuid } from '../model/lineage';
 import { superblockOf } from '../model/meta-data';

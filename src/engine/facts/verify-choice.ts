@@ -1,5 +1,5 @@
 /** Which side wins in blocks that a verify found different. Nothing is resynced until the operator decides. */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { type PeerDevice } from '../model/objects';
 import { peerSays } from './derived';

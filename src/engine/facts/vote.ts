@@ -2,7 +2,7 @@
  * Who gets this node's vote (rule 5 of docs/architecture.md). Every write has completed on a majority that had stored its UUID, so any later
  * majority has a node that knows of it. That node does not connect to a disk without that UUID while another disk may have it.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { absentNodes } from '../disk/superblock-writer';
 import { relationTo, sameUuid } from '../model/lineage';

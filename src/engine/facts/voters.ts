@@ -10,8 +10,8 @@ import {
   seatOf,
   type Voters,
   withSeat,
-} from '../../control/contract/membership';
-import { DiskState, ReplicationState } from '../../control/contract/states';
+} from '../../contract/membership';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { type Device, ownNode, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type Side } from '../model/state-change';

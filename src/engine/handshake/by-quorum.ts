@@ -1,6 +1,6 @@
 /** A split brain under quorum: writes have completed on one side only, and that side alone can have quorum with an UpToDate disk. */
-import { isExclusive } from '../../control/contract/quorum';
-import { DiskState, Role } from '../../control/contract/states';
+import { isExclusive } from '../../contract/quorum';
+import { DiskState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { authoritativeNodes, hasUpToDatePeerDisk } from '../facts/derived';
 import { wantsBitmap } from '../model/objects';

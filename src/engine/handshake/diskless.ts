@@ -1,5 +1,5 @@
 /** The handshake of a diskless node: does the peer have the UUID that we have exposed? (engine.md 5.12) */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isDetached, isSetTo } from '../facts/data-trust';
 import { hasOwnData } from '../facts/node-data';

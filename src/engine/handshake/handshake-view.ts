@@ -2,7 +2,7 @@
  * What two nodes compare is what each last sent to the other (engine.md 5.7): the current, bitmap and history UUIDs with their flags, the
  * disk states, the roles, and the number of out-of-sync bits that each has for the other.
  */
-import { ConnectionState, DiskState, type Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, type Role } from '../../contract/states';
 import { OWN_UUID_FLAGS, UUID_FLAG } from '../../wire/uuids110';
 import { diskStateFromMetadata } from '../facts/data-trust';
 import { resolvedCurrentUuid } from '../facts/own-uuids';

@@ -2,7 +2,7 @@
  * After the loss of a Primary, the remaining nodes may have received different amounts of its last writes. The node that is further in its
  * write stream resyncs the other (engine.md 5.13).
  */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { UUID_FLAG } from '../../wire/uuids110';

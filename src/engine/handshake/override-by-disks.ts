@@ -1,5 +1,5 @@
 /** Overrides the result of the UUID comparison by the disk states (engine.md 5.8). Pure. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isKnownDisk } from '../facts/data-trust';
 import { sameUuid } from '../model/lineage';

@@ -1,11 +1,6 @@
 /** Compares the UUIDs again while connected (engine.md 5.11 "resync after unstable"). */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import {
-  DiskState,
-  diskStateName,
-  ReplicationState,
-  replicationStateName,
-} from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { DiskState, diskStateName, ReplicationState, replicationStateName } from '../../contract/states';
 import { mayReturnToUpToDate } from '../facts/data-trust';
 import { actsAsEstablished, isAheadOrBehind } from '../facts/derived';
 import { bothHaveDisks } from '../facts/peer-devices';

@@ -1,5 +1,5 @@
 /** What is done with our disk when a peer finds it restored (facts/set-back.ts). */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { DeviceFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import {
   findsUsSetBack,

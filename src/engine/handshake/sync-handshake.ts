@@ -2,7 +2,7 @@
  * Decides, for one volume, who is to be synced from whom when a connection comes up (engine.md 5.7-5.9), and prepares
  * the bitmap accordingly.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { mayHaveTakenOlderBlocks } from '../facts/unflushed-writes';

@@ -1,6 +1,6 @@
 /** Adjusts the result of a comparison by disk states, options and roles (engine.md 5.9). */
-import { StateCode } from '../../control/contract/codes';
-import { DiskState, diskStateName, Role } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { DiskState, diskStateName, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';

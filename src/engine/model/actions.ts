@@ -2,7 +2,7 @@
  * The calls from a lower layer of the engine into a higher one; all others are imports. Each returns at once, and a `done` comes as a
  * later input or task.
  */
-import { type ConnectionState } from '../../control/contract/states';
+import { type ConnectionState } from '../../contract/states';
 import { type Path } from '../ports';
 import { type ChangeWord } from './change-words';
 import { type HelperObject } from './object-log';

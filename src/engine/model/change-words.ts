@@ -11,7 +11,7 @@ import {
   replicationStateName,
   Role,
   roleName,
-} from '../../control/contract/states';
+} from '../../contract/states';
 import { mirrorState, packState, STATE_MASK, type StateFields, unpackState } from '../../wire/state-word';
 
 export interface ChangeWord {

@@ -1,5 +1,5 @@
 /** The options of the `connect` command, which expire sooner than the connection's net options. */
-import { type Connect } from '../../control/contract/requests';
+import { type Connect } from '../../contract/requests';
 import { type Connection } from './objects';
 
 export function takeConnectOptions(connection: Connection, { discardMyData, tentative }: Connect): void {

@@ -1,5 +1,5 @@
 /** An index of connections by address, so that adding a path does not search the paths of thousands of resources. */
-import { type SocketAddress } from '../../control/contract/snapshot';
+import { type SocketAddress } from '../../contract/snapshot';
 import { type Path } from '../ports';
 
 export const addressKey = ({ family, host, port }: SocketAddress): string => `${family} ${host} ${port}`;

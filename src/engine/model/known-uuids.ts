@@ -1,5 +1,5 @@
 /** What is known of UUIDs beyond the meta-data and the last packets: one record for a device, one for each peer. It outlasts connections. */
-import { type Membership } from '../../control/contract/membership';
+import { type Membership } from '../../contract/membership';
 import { complement, NO_NODES, type NodeMask } from '../node-mask';
 
 export class KnownUuids {

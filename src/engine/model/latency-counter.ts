@@ -1,5 +1,5 @@
 /** Counts completed requests by their duration. It is on the data path, and allocates nothing. */
-import { type Latency, LATENCY_BUCKETS } from '../../control/contract/latency';
+import { type Latency, LATENCY_BUCKETS } from '../../contract/latency';
 
 export class LatencyCounter {
   private count = 0;

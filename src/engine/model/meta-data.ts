@@ -2,7 +2,7 @@
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { type ErrnoCode } from '../ports';
 import { type Device, type PeerDevice } from './objects';
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { sameUuid } from './lineage';
 
 export function superblockOf(device: Device): Superblock09 {

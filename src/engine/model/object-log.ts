@@ -1,5 +1,5 @@
 /** Log lines with the prefix of their object (engine.md 15.1). */
-import { type LoggedEvent } from '../../control/contract/logged-events';
+import { type LoggedEvent } from '../../contract/logged-events';
 import { type LogLevel } from '../ports';
 import { Connection, Device, PeerDevice, type Resource } from './objects';
 

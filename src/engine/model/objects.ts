@@ -3,8 +3,8 @@
  * and `next`, the candidate of the one open transaction; outside a transaction both are equal. Only
  * `state/transaction.ts` copies `next` to `now`.
  */
-import { type ConnectionRefusal, type DeviceRefusal } from '../../control/contract/refusals';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type ConnectionRefusal, type DeviceRefusal } from '../../contract/refusals';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { type ExportListener } from '../application-io';
 import { type Capabilities, capabilitiesOf } from '../capabilities';
@@ -32,7 +32,7 @@ import { ResourceTwopc } from './twopc-state';
 import { StoredVote } from './stored-vote';
 import { type VotersReport } from './voters-report';
 import { ResourceScheduler } from './resource-scheduler';
-import { type ControlReply } from '../../control/contract/requests';
+import { type ControlReply } from '../../contract/requests';
 import { type MemoryBudget, MemoryShare } from '../memory-budget';
 
 export interface HostSettings {

@@ -1,6 +1,6 @@
-import { type LoggedEvent } from '../../control/contract/logged-events';
-import { type ConnectionRefusal } from '../../control/contract/refusals';
-import { ConnectionState } from '../../control/contract/states';
+import { type LoggedEvent } from '../../contract/logged-events';
+import { type ConnectionRefusal } from '../../contract/refusals';
+import { ConnectionState } from '../../contract/states';
 import { describeFault, type WireFault } from '../../wire/fault';
 import { type PacketName } from '../../wire/packet-table';
 import { type Packet, type PacketOf } from '../../wire/packets';

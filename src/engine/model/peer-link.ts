@@ -2,7 +2,7 @@
  * The two streams of one connection: sending packets, cutting received bytes into packets, pausing the data stream.
  * What the packets mean is the business of receiver.ts and the handlers it calls.
  */
-import { type LinkEncryption } from '../../control/contract/snapshot';
+import { type LinkEncryption } from '../../contract/snapshot';
 import { type EncryptionWish } from '../../wire/encryption-offer';
 import { encodePacket, packetSize } from '../../wire/encode';
 import { BEFORE_FEATURES, type ProtocolOffer, type WireContext } from '../../wire/features';

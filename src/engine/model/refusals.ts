@@ -1,6 +1,6 @@
 /** The typed reason for which a connection or a disk was refused or dropped, kept for `drbdadm why` until its cause ends. */
-import { type ConnectionRefusal, type DeviceRefusal } from '../../control/contract/refusals';
-import { toHex64 } from '../../control/contract/snapshot';
+import { type ConnectionRefusal, type DeviceRefusal } from '../../contract/refusals';
+import { toHex64 } from '../../contract/snapshot';
 import { type Connection, type Device, type PeerDevice } from './objects';
 
 /** These only say that the attempt ended, so they do not replace an earlier reason that says why. */

@@ -2,7 +2,7 @@
  * What is known of a peer's volume for as long as one connection lasts, or one attempt to connect. Each gets a new session
  * (twopc/exchange.ts), so nothing in here is ever reset.
  */
-import { type DiskState, ReplicationState, type Role } from '../../control/contract/states';
+import { type DiskState, ReplicationState, type Role } from '../../contract/states';
 import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 import { type NodeMask } from '../node-mask';
 import { type VotersReport } from './voters-report';

@@ -2,7 +2,7 @@
  * The stored vote: a volume's newest UUID and its membership, kept on the host's own storage, so that the node knows them after a restart
  * or without its disk.
  */
-import { type Membership, NO_MEMBERSHIP, sameMembership } from '../../control/contract/membership';
+import { type Membership, NO_MEMBERSHIP, sameMembership } from '../../contract/membership';
 import { type StoredVotes, type TimerHandle, type Vote } from '../ports';
 import { withoutPrimaryBit } from './lineage';
 import { hasNode, NO_NODES, nodeBit, type NodeMask } from '../node-mask';

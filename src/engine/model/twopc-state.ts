@@ -1,4 +1,4 @@
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { NO_NODES, type NodeMask } from '../node-mask';

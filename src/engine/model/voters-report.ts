@@ -5,7 +5,7 @@ import {
   sameVoters,
   type Voters,
   type VoterSet,
-} from '../../control/contract/membership';
+} from '../../contract/membership';
 import { type PacketOf, VOTERS_FLAG } from '../../wire/packets';
 
 export interface VotersReport {

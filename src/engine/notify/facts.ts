@@ -5,9 +5,9 @@ import {
   type OtherSectorSize,
   type ResourceFacts,
   type VolumeFacts,
-} from '../../control/contract/refusals';
-import { fromHex64, toHex64 } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+} from '../../contract/refusals';
+import { fromHex64, toHex64 } from '../../contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { awaitedSince } from '../data/writes/request-timer';
 import { peerSlotsOf } from '../facts/data-trust';
 import { isOpenReadOnly } from '../facts/derived';
@@ -20,7 +20,7 @@ import { type SectorRange } from '../sector-range';
 import { nodesIn, nodesWhere } from '../node-mask';
 import { dueResyncs } from '../reconcile/due-resyncs';
 import { unagreedVoters } from '../facts/voters';
-import { isByConfiguration, seatOf } from '../../control/contract/membership';
+import { isByConfiguration, seatOf } from '../../contract/membership';
 
 function hasDataOf(device: Device | undefined, uuid: bigint): boolean {
   const superblock = device?.backing?.superblock;

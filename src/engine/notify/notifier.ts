@@ -2,8 +2,8 @@
  * Turns what happens to objects into the events that users see. The order of events, and which of them are bound
  * together by `continues`, is part of the interface (engine.md 1.6, drbdsetup.md 8.4).
  */
-import { type ControlEvent } from '../../control/contract/events';
-import { type ResourceInfo } from '../../control/contract/snapshot';
+import { type ControlEvent } from '../../contract/events';
+import { type ResourceInfo } from '../../contract/snapshot';
 import { isSuspendedByFencing } from '../facts/derived';
 import { type Notices } from '../model/actions';
 import { type HelperObject, partsOf, resourceOf } from '../model/object-log';

@@ -12,8 +12,8 @@ import {
   type ResourceSnapshot,
   type ResourceStatistics,
   toHex64,
-} from '../../control/contract/snapshot';
-import { WriteOrdering } from '../../control/contract/states';
+} from '../../contract/snapshot';
+import { WriteOrdering } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { resyncProgress } from '../data/resync/resync-progress';
 import { currentUuidOf } from '../facts/data-trust';

@@ -3,7 +3,7 @@
  * is expected to take a new UUID, or a third node believes so. The basis advances only on evidence: the node reports a UUID, or a block is
  * counted as being on its disk. A disk that has had the basis gets a resync by bitmap; any other was restored, and gets a full sync.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type Basis, basisTag, isSameBasis } from '../../metadata/bitmap-basis';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';

@@ -3,7 +3,7 @@
  * when that node's disk is known to hold our present data. There is one function for each kind of evidence, with the checks that it needs.
  * Whole slots are cleared or copied here too.
  */
-import { ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../contract/states';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type AwaitedAck } from '../bitmap/provisional-bits';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';

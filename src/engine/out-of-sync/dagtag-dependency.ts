@@ -1,5 +1,5 @@
 /** Which writes of a Primary a resync or verify request depends on (wire-protocol.md 12). */
-import { ConnectionState, Role } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../contract/states';
 import { FEATURE } from '../../wire/features';
 import { type Connection, type PeerDevice } from '../model/objects';
 import { type ResyncRequest } from '../model/resync-run';

@@ -1,5 +1,5 @@
 /** The only writer of `PeerDevice.data`, which qualifies our out-of-sync bits for a peer, and of the last resync decision. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { currentUuidOf, isStale } from '../facts/data-trust';
 import { actsAsEstablished, getsEstablished, isInResync, isSync, isSyncSource } from '../facts/derived';
 import { sameUuid } from '../model/lineage';

@@ -1,5 +1,5 @@
 /** P_PEERS_IN_SYNC: telling nodes which areas are the same everywhere (wire-protocol.md 10.6). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { AL_EXTENT_SECTORS, extentOfSector } from '../disk/extents';
 import { currentUuidOf } from '../facts/data-trust';

@@ -1,5 +1,5 @@
 /** Sends and receives P_OUT_OF_SYNC, which sets out-of-sync bits on a peer without sending the data (wire-protocol.md 10.6). */
-import { ReplicationState, Role } from '../../control/contract/states';
+import { ReplicationState, Role } from '../../contract/states';
 import { type BitRange, type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type BackingDevice } from '../disk/backing-device';
 import { isConnected, isOrBecomesSyncSource, isOrBecomesSyncTarget, isSyncTarget } from '../facts/derived';

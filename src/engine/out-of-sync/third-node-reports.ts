@@ -4,7 +4,7 @@
  * (`clearByReport`), unless we have newer knowledge of the third node. Peer acks arrive in the order of the writes, so only resync data can
  * be newer than one.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import {
   actsAsEstablished,

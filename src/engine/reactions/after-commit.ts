@@ -1,5 +1,5 @@
 /** What follows a commit at once, with `now` and the cached values current. */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState } from '../../contract/states';
 import { stateCommitted } from '../data/writes/resume-requests';
 import { goes } from '../facts/transitions';
 import { type StateChange } from '../model/state-change';

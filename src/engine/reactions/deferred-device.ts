@@ -1,5 +1,5 @@
 /** Deferred actions of a device (engine.md 2.7 step 5). */
-import { ReplicationState, DiskState, Role } from '../../control/contract/states';
+import { ReplicationState, DiskState, Role } from '../../contract/states';
 import { goDiskless } from '../data/disk/attach-disk';
 import { isUnknownTo } from '../facts/data-trust';
 import { isDemotion, losesPrimary } from '../facts/derived';

@@ -1,5 +1,5 @@
 /** Deferred actions of the peer devices (engine.md 2.7 steps 2 to 4). */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { sendBitmap, startFullSync } from '../data/resync/bitmap-exchange';
 import { resyncStopped } from '../data/resync/follow-state';

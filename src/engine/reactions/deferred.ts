@@ -1,5 +1,5 @@
 /** Deferred actions: what follows a committed change outside of its transaction, in order (engine.md 2.7). */
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { followFlushes } from '../data/writes/flush-requests';
 import { mayReturnToUpToDate } from '../facts/data-trust';
 import { isDemotion, primaryLacksData } from '../facts/derived';

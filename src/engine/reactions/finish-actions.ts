@@ -1,5 +1,5 @@
 /** Finish actions: part of the commit itself, `now` still shows the old state (engine.md 2.6). */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { reconsiderActivityLog } from '../data/disk/attach-disk';
 import { noteUnstableResyncs } from '../data/resync/source-stability';
 import { giveUpConfirmation } from '../data/writes/complete-write';

@@ -1,5 +1,5 @@
 /** Finish actions of connections and their requests (engine.md 2.6 step 10). */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { allOfSome } from '../all-of-some';
 import {
   announceUnackedWrites,

@@ -1,5 +1,5 @@
 /** Finish actions of one peer device (engine.md 2.6 steps 2 and 6). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { resumeActivityLog } from '../data/disk/attach-disk';
 import { setFullSyncBits } from '../data/resync/bitmap-exchange';
 import { resyncContinues, resyncPaused } from '../data/resync/follow-state';

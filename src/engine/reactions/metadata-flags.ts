@@ -1,5 +1,5 @@
 /** Flags of the superblock that follow the state (engine.md 11.1 and 2.6 step 6). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
 import { isKnownDisk, isStale } from '../facts/data-trust';

@@ -2,7 +2,7 @@
  * The resyncs that are due although no handshake has started them. A pure function of the committed state, the UUIDs and the bitmap, so the
  * history does not matter. Peers offer a resync when they become stable (engine.md 5.11), but only once, and never with equal UUIDs.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import {
   awaitsLastWrites,

@@ -2,7 +2,7 @@
  * Makes disks UpToDate that are all Outdated but have every write. That happens when a diskless Primary outdates the disks that it leaves
  * and returns as a Secondary (power lost in a reload), or when two disks fail together, each storing Outdated as the other was UpToDate.
  */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';
 import { actsAsEstablished } from '../facts/derived';
 import { mayLackAcknowledged } from '../facts/unflushed-writes';

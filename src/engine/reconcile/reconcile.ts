@@ -1,6 +1,6 @@
 /** Starts each resync that has been due for long enough (due-resyncs.ts). One that stays due is retried, so no caller has to do that. */
-import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { ConnectionState, ReplicationState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { tryToGetResync } from '../handshake/get-resync';
 import { resyncAfterUnstable } from '../handshake/resync-after-unstable';

@@ -3,7 +3,7 @@
  * A Primary that needs that peer for quorum or data briefly suspends I/O, whatever `on-no-quorum` and `on-no-data-accessible` say, and a
  * tiebreaker that returns in time gives its vote again.
  */
-import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, ReplicationState } from '../../contract/states';
 import { isStale } from '../facts/data-trust';
 import { type Connection, type Resource, wantsBitmap } from '../model/objects';
 import { logLine } from '../model/object-log';

@@ -1,7 +1,7 @@
 /** How a resource leaves its peers for a reload: so that no peer can take over, and no Primary's I/O fails. */
-import { hasCopies, hasVotes, type QuorumNode, tallyAfterLeaving } from '../../control/contract/quorum';
-import { type ResourceSnapshot } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { hasCopies, hasVotes, type QuorumNode, tallyAfterLeaving } from '../../contract/quorum';
+import { type ResourceSnapshot } from '../../contract/snapshot';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { disconnect } from '../admin/disconnect';
 import { flushDisks } from '../admin/suspend-io';
 import { forAll } from '../disk/disk-batch';

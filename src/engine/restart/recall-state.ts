@@ -1,6 +1,6 @@
 /** Restores what a resource knew before a restart of its daemon, beyond what its meta-data hold. */
-import { fromHex64 } from '../../control/contract/snapshot';
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { fromHex64 } from '../../contract/snapshot';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { allOfSome } from '../all-of-some';
 import { noteDroppedWrite, noteInheritedWrites, noteOwedFlushError } from '../data/writes/own-cache';
 import { hasOwnData, needsNewCurrentUuid, servesData } from '../facts/node-data';

@@ -1,6 +1,6 @@
 /** A resource as one daemon describes it to the next. A release that changes it still has to read the older ones. */
-import { type Hex64, type ResourceSnapshot, toHex64 } from '../../control/contract/snapshot';
-import { DiskState, Role } from '../../control/contract/states';
+import { type Hex64, type ResourceSnapshot, toHex64 } from '../../contract/snapshot';
+import { DiskState, Role } from '../../contract/states';
 import { INDEX_INTERNAL } from '../../metadata/layout';
 import { SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { type BackingDevice } from '../disk/backing-device';

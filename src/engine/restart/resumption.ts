@@ -1,5 +1,5 @@
 /** Brings one resource back after a restart of the daemon. Its users wait until its former state is restored, or cannot be. */
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { type FormerBitmap } from '../bitmap/shared-bitmap';
 import { noteDroppedWrite } from '../data/writes/own-cache';
 import { actsAsEstablished, isConnected, isOpenForWriting } from '../facts/derived';

@@ -2,8 +2,8 @@
  * Checks that a resource still has exactly the data that its users last saw under the previous daemon. `look` is called for every state
  * from the attach on; the first doubt is final, also across further crashes.
  */
-import { type DeviceSnapshot, fromHex64 } from '../../control/contract/snapshot';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { type DeviceSnapshot, fromHex64 } from '../../contract/snapshot';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { allOfSome } from '../all-of-some';

@@ -1,8 +1,8 @@
 /** Sets a resource up again from its record, by the requests that `drbdadm up` would send. */
-import { errorCodeText, isSuccess, stateCodeText } from '../../control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { type ConnectionSnapshot, type ResourceSnapshot } from '../../control/contract/snapshot';
-import { DiskState, ConnectionState } from '../../control/contract/states';
+import { errorCodeText, isSuccess, stateCodeText } from '../../contract/codes';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
+import { type ConnectionSnapshot, type ResourceSnapshot } from '../../contract/snapshot';
+import { DiskState, ConnectionState } from '../../contract/states';
 import { type Answer } from '../admin/answer';
 import { attach } from '../admin/attach';
 import { handleRequest } from '../admin/handle-request';

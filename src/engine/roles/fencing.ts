@@ -1,5 +1,5 @@
 /** The fence-peer helper and what its exit code means (engine.md 13.2). */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { isStale } from '../facts/data-trust';
 import { atMostOutdated } from '../facts/derived';
 import { logLine } from '../model/object-log';

@@ -1,6 +1,6 @@
 /** Promotion and demotion as a sequence of attempts (engine.md 8.1). */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { hasUpToDateDisk, isSyncTarget, weakNodes } from '../facts/derived';
 import { whyNoPromotionOnPeers } from '../facts/quorum-view';

@@ -1,5 +1,5 @@
 /** What we tell a peer of ourselves: parameters, sizes, UUIDs, state (wire-protocol.md 7.4-7.8). */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { FEATURE, NO_VOLUME } from '../../wire/features';

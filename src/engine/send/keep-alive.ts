@@ -1,5 +1,5 @@
 /** Detects a dead peer: by pings on the control stream, and by streams that accept no more data (engine.md 6.3, wire-protocol.md 4.4). */
-import { ConnectionState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, ReplicationState } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { logLine } from '../model/object-log';
 import { type Connection, type Resource } from '../model/objects';

@@ -1,5 +1,5 @@
 /** Sending the packets of the data path. Hot ones are written into a scratch buffer without an object for each. */
-import { ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../contract/states';
 import {
   encodeBarrier,
   encodeBarrierAck,

@@ -1,5 +1,5 @@
 /** Calls of the user-mode helper (engine.md 13.1). */
-import { connectionStateName, DiskState } from '../../control/contract/states';
+import { connectionStateName, DiskState } from '../../contract/states';
 import { type HelperObject, hex, logLine, partsOf, resourceOf } from '../model/object-log';
 import { type Connection, type Device, ownNode, type Resource } from '../model/objects';
 import { NO_NODES, type NodeMask, nodesOf } from '../node-mask';

@@ -1,5 +1,5 @@
 /** P_VOTERS: peers hear of our stored membership in the handshake, and whenever it or our wish changes. */
-import { ReplicationState } from '../../control/contract/states';
+import { ReplicationState } from '../../contract/states';
 import { ownDiskKnowsVote } from '../facts/data-trust';
 import { wishedVoters } from '../facts/voters';
 import { type Device, type PeerDevice } from '../model/objects';

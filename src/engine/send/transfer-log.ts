@@ -2,7 +2,7 @@
  * The transfer log of a resource: its writes in order, epochs and their barriers, and the peer acks that follow when
  * writes are done everywhere (engine.md 10.3-10.6).
  */
-import { ReplicationState, Role } from '../../control/contract/states';
+import { ReplicationState, Role } from '../../contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { isConnected } from '../facts/derived';
 import { type ResourceIo } from '../model/io-state';

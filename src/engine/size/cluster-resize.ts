@@ -1,5 +1,5 @@
 /** What a size agreed by two-phase commit means for one node (engine.md 7.5, 9.9). Sizes in sectors. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { DDS } from '../../wire/packets';
 import { currentUuidOf } from '../facts/data-trust';
 import { misses, roomOnDetachedDisks } from '../facts/device-size';

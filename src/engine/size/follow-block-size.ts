@@ -1,5 +1,5 @@
 /** The block size of a device follows those of the disks. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { withSectorSize } from '../../metadata/sector-size';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { isOpenForWriting } from '../facts/derived';

@@ -1,5 +1,5 @@
 /** Disks may have grown while they were attached (engine.md 5.5, 9.9). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type ActivityLogGeometry } from '../../metadata/layout';
 import { type DisksFollowed, followDisks } from '../disk/follow-disks';
 import { writableBacking } from '../facts/may-write';

@@ -1,5 +1,5 @@
 /** `on-suspended-primary-outdated force-secondary`: a suspended Primary meets newer data (engine.md 5.9). */
-import { Role } from '../../control/contract/states';
+import { Role } from '../../contract/states';
 import { type ChangeOptions } from '../model/change-options';
 import { withoutPrimaryBit } from '../model/lineage';
 import { markDirty, syncMetadata } from '../model/meta-data';

@@ -1,6 +1,6 @@
 /** Transitions that no caller may impose (engine.md 2.4). Like the soft rules, these return the code of a refusal, or undefined. */
-import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { isDisconnectReason } from '../facts/derived';
 import { type DeviceChange, type StateChange } from '../model/state-change';
 

@@ -1,12 +1,12 @@
 /** What holds after every committed change (engine.md 16). What holds before a write completes is in data/writes/complete-write.ts. */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { isSync, isSyncTarget, shouldReplicate } from '../facts/derived';
 import { logLine } from '../model/object-log';
 import { type Device, type Resource } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { servedSize } from '../facts/device-size';
-import { StateCode } from '../../control/contract/codes';
+import { StateCode } from '../../contract/codes';
 
 type Invariant<T> = readonly [text: string, holds: (subject: T) => boolean];
 

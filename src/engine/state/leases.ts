@@ -2,7 +2,7 @@
  * The granting end of the read lease (docs/internals/read-lease.md). A node that answers a ping is bound to that peer for a while. If the
  * connection ends before, the peer may not have noticed and may still serve reads. So nobody is promoted with our vote until that time.
  */
-import { ConnectionState, type Role } from '../../control/contract/states';
+import { ConnectionState, type Role } from '../../contract/states';
 import { type Connection, type Resource } from '../model/objects';
 import { whenStateOrAfter } from '../model/waiters';
 

@@ -1,5 +1,5 @@
 /** The partition this node was last part of (engine.md 7.6). */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { goesTo } from '../facts/transitions';

@@ -3,7 +3,7 @@
  * with our current UUID, ours or a peer's, will miss a Primary's next write because it is lost, detached or outdated. facts/node-data.ts
  * decides whether the UUID is then created.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { getsWrites, hasAccessibleData, isPromotion } from '../facts/derived';
 import { isAbsentAndInSync, isKnownToBeOlder, isLostDiskCurrent } from '../facts/node-data';
 import { ceases, diskFails, goes, goesTo } from '../facts/transitions';

@@ -1,5 +1,5 @@
 /** Acts on the far Primaries that a two-phase commit reports (far-primaries.ts): a Secondary outdates its disk, a Primary may yield. */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { distantNodes, lostSincePrepare } from '../facts/far-primaries';
 import { isOnlyCurrentDisk } from '../facts/node-data';
 import { type Device, type Resource, wantsBitmap } from '../model/objects';

@@ -1,6 +1,6 @@
 /** The soft rules of a peer device (engine.md 2.5, V17-V29). */
-import { StateCode } from '../../control/contract/codes';
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import {
   isAheadOrBehind,
   isBitmapExchange,

@@ -1,5 +1,5 @@
 /** The only writer of a peer's reported state, in either protocol, and of what the peer is known to have done without reporting it. */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { isDetached } from '../facts/data-trust';
 import { isStartingSync } from '../facts/derived';
 import { goes } from '../facts/transitions';

@@ -1,5 +1,5 @@
 /** The one place where our disk becomes UpToDate, on evidence that it holds every completed write. Lint and an invariant enforce that. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { isUnknownTo, mayBeUpToDate, mayReturnToUpToDate, primaryUsesOtherData } from '../facts/data-trust';
 import { missesFarWrites } from '../facts/far-primaries';
 import { type Device } from '../model/objects';

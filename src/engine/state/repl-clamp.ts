@@ -1,5 +1,5 @@
 /** Sanitize, rule S16: which disk states go with a replication state (engine.md 2.3). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type OpenDeviceChange, type OpenPeerDeviceChange } from '../model/state-change';
 
 /** Disk from..to, peer disk from..to. */

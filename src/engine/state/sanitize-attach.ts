@@ -1,5 +1,5 @@
 /** Sanitize, rule S4: the outcome of the attach negotiation with the connected peers (engine.md 2.3). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { diskStateFromMetadata, holdsOlderData, isUnknownTo } from '../facts/data-trust';
 import { atMostOutdated } from '../facts/derived';
 import { missesPrimary } from '../facts/far-primaries';

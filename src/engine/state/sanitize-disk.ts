@@ -1,5 +1,5 @@
 /** Sanitize: what a peer's state says about our own disk and about the trust in its disk (engine.md 2.3, S15-S23). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { FEATURE } from '../../wire/features';
 import { UUID_FLAG } from '../../wire/uuids110';
 import {

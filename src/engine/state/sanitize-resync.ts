@@ -1,5 +1,5 @@
 /** Sanitize: which peer may run its resync now, and its consequences (engine.md 2.3, S11-S14, S24). */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { isPromotion, isResyncHeldBack, isSyncSource, isSyncTarget, resyncSuspended } from '../facts/derived';
 import { becomes, enters, goesFrom, goesTo } from '../facts/transitions';
 import { outOfSyncBits } from '../model/meta-data';

@@ -1,5 +1,5 @@
 /** Sanitize: the implications of an edit, in the order of engine.md 2.3. Later rules see the effect of earlier ones. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { isDetached, isStale } from '../facts/data-trust';
 import {
   hasAccessibleData,

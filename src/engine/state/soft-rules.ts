@@ -1,6 +1,6 @@
 /** Rules that refuse a requested change (engine.md 2.5). The first rule that objects decides. */
-import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import {
   actsAsEstablished,
   gainsPrimary,

@@ -1,12 +1,7 @@
 /** The log lines of a state change (engine.md 15.2). */
-import { type Change, type Changed, type LoggedEvent } from '../../control/contract/logged-events';
-import { stateCodeText } from '../../control/contract/codes';
-import {
-  connectionStateName,
-  diskStateName,
-  replicationStateName,
-  roleName,
-} from '../../control/contract/states';
+import { type Change, type Changed, type LoggedEvent } from '../../contract/logged-events';
+import { stateCodeText } from '../../contract/codes';
+import { connectionStateName, diskStateName, replicationStateName, roleName } from '../../contract/states';
 import { isInconsistentSource, isSuspendedByFencing, resyncSuspended } from '../facts/derived';
 import { type LoggedObject, logLine } from '../model/object-log';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';

@@ -1,6 +1,6 @@
 /** Everything that changes state goes through here, one transaction per resource at a time (engine.md 2). */
-import { StateCode } from '../../control/contract/codes';
-import { DiskState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { DiskState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { peerSays } from '../facts/derived';
 import { type ChangeOptions } from '../model/change-options';

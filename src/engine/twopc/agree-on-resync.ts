@@ -1,6 +1,6 @@
 /** A resync that no handshake has decided on: `invalidate`, new storage, out-of-sync bits between two UpToDate disks. */
-import { isSuccess, StateCode } from '../../control/contract/codes';
-import { DiskState, type ReplicationState } from '../../control/contract/states';
+import { isSuccess, StateCode } from '../../contract/codes';
+import { DiskState, type ReplicationState } from '../../contract/states';
 import { actsAsEstablished, isConnected, isStartingSync } from '../facts/derived';
 import { changeWord } from '../model/change-words';
 import { type PeerDevice } from '../model/objects';

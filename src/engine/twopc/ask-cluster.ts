@@ -1,6 +1,6 @@
 /** The empty two-phase commit, which finds out which nodes are reachable and whether a Primary writes without us (engine.md 6.4). */
-import { isSuccess } from '../../control/contract/codes';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { isSuccess } from '../../contract/codes';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { isStale } from '../facts/data-trust';
 import { hasPrimaryPeer } from '../facts/derived';

@@ -1,6 +1,6 @@
 /** May the cluster have the Primaries that it would have after a promotion or a connect (engine.md 7.2)? */
-import { StateCode } from '../../control/contract/codes';
-import { DiskState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { DiskState } from '../../contract/states';
 import { isOpenReadOnly } from '../facts/derived';
 import { type Connection, ownNode, type Resource } from '../model/objects';
 import { noteRefusal } from '../model/refusals';

@@ -1,5 +1,5 @@
 /** A requested change as the coordinator sees it: how to edit the state, and what to send to the peers. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { isBitmapExchange, isStartingSync } from '../facts/derived';
 import { changedField, type ChangeWord, changeWord } from '../model/change-words';
 import { type Connection, type Device, type PeerDevice, type Resource } from '../model/objects';

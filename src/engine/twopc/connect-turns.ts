@@ -1,5 +1,5 @@
 /** Connects take turns, since each is a two-phase commit of the whole cluster. */
-import { StateCode } from '../../control/contract/codes';
+import { StateCode } from '../../contract/codes';
 import { type Resource } from '../model/objects';
 
 /** Milliseconds until all other nodes have received the result of a change. */

@@ -1,6 +1,6 @@
 /** The coordinator of a two-phase commit: the node that requests the change (engine.md 7.2). */
-import { ErrorCode, StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ErrorCode, StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { TWOPC_FLAG } from '../../wire/twopc';
 import { lostSincePrepare } from '../facts/far-primaries';
 import { isChangingUuid } from '../facts/own-uuids';

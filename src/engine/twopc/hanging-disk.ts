@@ -2,7 +2,7 @@
  * A Secondary whose disk hangs cannot vote on a connect, and so keeps all nodes that it reaches from connecting to others, forever if
  * there is no `disk-timeout`. A Primary drops it by `ko-count`. From other peers the Secondary disconnects by itself, and stays away.
  */
-import { ConnectionState, Role } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../contract/states';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
 

@@ -1,5 +1,5 @@
 /** The only writer of `Resource.keepsVoteFor` and `leftOut` (facts/tiebreaker-vote.ts). */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { complement, hasNode, NO_NODES, type NodeMask, nodeBit, nodesOf } from '../node-mask';

@@ -1,6 +1,6 @@
 /** A participant in a two-phase commit: a node that is asked to agree (engine.md 7.3). */
-import { StateCode } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { StateCode } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { commitReachableNodes, TWOPC_FLAG } from '../../wire/twopc';
 import { mayBeRaisedByConnect } from '../facts/absent-disk';

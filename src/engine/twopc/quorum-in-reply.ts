@@ -3,7 +3,7 @@
  * can overtake the P_STATE which withdraws the report. So a disk without quorum leaves itself out of the reachable nodes of its reply.
  * Every coordinator, also a kernel module, adds its neighbours to those anyway.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { hasOwnData, servesData } from '../facts/node-data';
 import { hasQuorumWithUs } from '../facts/tiebreaker-vote';
 import { type Connection, ownNode, type PeerDevice } from '../model/objects';

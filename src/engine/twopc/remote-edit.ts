@@ -1,5 +1,5 @@
 /** What the changes of a two-phase commit do to the state of a node (engine.md 5.4, 6.4, 7.3). */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { hasReconcileHold } from '../facts/data-trust';
 import { disksOutdatedBy } from '../facts/left-in-order';

@@ -1,6 +1,6 @@
 /** A participant's own vote. */
-import { StateCode, stateCodeText } from '../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { StateCode, stateCodeText } from '../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { currentUuidOf, isDetached, isSetTo, isTakenForUpToDate } from '../facts/data-trust';
 import { actsAsEstablished, isInResync, isStartingSync } from '../facts/derived';
 import { hasUuidUnderWay } from '../facts/followers';

@@ -2,7 +2,7 @@
  * A disk that leaves as Outdated stops being a voter, and the Primary may continue alone at once. So under quorum Outdated is stored before
  * the commit: otherwise the disk would be UpToDate after a power cut, and form a majority with a node that left earlier.
  */
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { isDetached, isStale } from '../facts/data-trust';
 import { distantNodes } from '../facts/far-primaries';

@@ -1,5 +1,5 @@
 /** Prepares of a peer that have to wait a moment. Reading pauses meanwhile, so no later packet overtakes them. */
-import { ConnectionState, Role } from '../../control/contract/states';
+import { ConnectionState, Role } from '../../contract/states';
 import { isOpenReadOnly } from '../facts/derived';
 import { changedField } from '../model/change-words';
 import { type Connection, type Resource } from '../model/objects';

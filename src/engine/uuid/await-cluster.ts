@@ -3,7 +3,7 @@
  * tiebreaker, on a peer that is not UpToDate or on a peer's report has no such majority, and the lost peer may still be running. So it runs
  * a two-phase commit before it writes again.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { awaitsPrecedence } from '../facts/far-primaries';
 import { computeQuorum } from '../facts/quorum-view';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';

@@ -3,7 +3,7 @@
  * completes under it: a peer that lost power earlier would have the write, but the same UUID as a node that lacks it.
  * The exception is a peer that lags under protocol A, which may lose the last writes anyway.
  */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState } from '../../contract/states';
 import { currentUuidOf } from '../facts/data-trust';
 import { hasYetToConfirm, isFollower } from '../facts/followers';
 import { follows } from '../facts/node-data';

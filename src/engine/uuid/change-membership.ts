@@ -12,7 +12,7 @@ import {
   sameMembership,
   sameVoters,
   type Voters,
-} from '../../control/contract/membership';
+} from '../../contract/membership';
 import { isMembershipConfirmed, isMembershipForeign, leadsChanges, nextVoters } from '../facts/next-voters';
 import { configuredVoters, isConnectedPeer, membershipWith } from '../facts/voters';
 import { logLine } from '../model/object-log';

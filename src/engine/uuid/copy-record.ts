@@ -2,7 +2,7 @@
  * A disk that is filled from one of several good disks gets the damage of that one, and would then outvote the right disk in a scrub. So it
  * records its source, until a scrub has compared all disks.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type CopyRecord } from '../../metadata/copy-record';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';

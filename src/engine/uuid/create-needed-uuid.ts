@@ -1,5 +1,5 @@
 /** Creates the new current UUID that a device needs (model/new-uuid.ts). `done` is called afterwards, on success or failure. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { currentUuidOf } from '../facts/data-trust';
 import { needsNewCurrentUuid } from '../facts/node-data';
 import { hasWritesInLog } from '../facts/unflushed-writes';

@@ -1,5 +1,5 @@
 /** Infers from a peer's UUIDs which resyncs have finished without our noticing (engine.md 4.8). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isSetTo } from '../facts/data-trust';

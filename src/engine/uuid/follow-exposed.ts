@@ -1,5 +1,5 @@
 /** The exposed data UUID after a commit (engine.md 4.9). */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { sameUuid } from '../model/lineage';
 import { logLine } from '../model/object-log';
 import { type DeviceChange, type StateChange } from '../model/state-change';

@@ -2,7 +2,7 @@
  * Keeps the flags for what the current UUID does not show: our disk may have writes that no peer has (`crashedPrimary`,
  * `primaryLostQuorum`), or lack some that peers have (`mayLackWrites`). Only this file sets them; the meta-data store all three.
  */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { mayLackWrites } from '../../metadata/generation-mark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';

@@ -1,5 +1,5 @@
 /** A new current UUID (engine.md 4.4): created when this node keeps writing without some node that has the present one. */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { copySuperblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';

@@ -2,7 +2,7 @@
  * Records what the UUIDs do not show about a node's data: `KnownUuids.mayBeOnCurrent`, `lastDiskUuid`, `lostDiskUuid` and `followedUuid`.
  * Lint ensures that only this file sets them; node-data.ts draws the conclusions.
  */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';

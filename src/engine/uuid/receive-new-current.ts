@@ -1,5 +1,5 @@
 /** A Primary has created a new current UUID (engine.md 4.6). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { HISTORY_UUIDS } from '../../wire/uuids110';
 import { currentUuidOf, isRealUuid, isUnknownTo } from '../facts/data-trust';

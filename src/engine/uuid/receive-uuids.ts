@@ -1,5 +1,5 @@
 /** A peer's set of UUIDs arrives (engine.md 4.6, 4.8, 5.11, 9.6). */
-import { DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { actsAsEstablished, hasPrimaryPeer, isStable, isSyncTarget, weakNodes } from '../facts/derived';

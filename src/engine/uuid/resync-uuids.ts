@@ -1,5 +1,5 @@
 /** UUIDs at the start and the end of a resync (engine.md 4.7). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { currentUuidOf, hasNewerUuidThan } from '../facts/data-trust';
 import { peerMayLackWrites } from '../facts/equal-uuids';

@@ -1,5 +1,5 @@
 /** Rotating the current UUID into the bitmap slots of nodes that do not follow (engine.md 4.3). */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { follows } from '../facts/node-data';
 import { isOlder } from '../model/lineage';

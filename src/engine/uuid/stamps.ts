@@ -1,5 +1,5 @@
 /** The only writer of stamps: they count up while a disk is written to, and the peers store them (docs/internals/stamps.md). */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { NO_STAMP, type Stamp } from '../../metadata/stamps';
 import { NODE_SLOTS } from '../../metadata/superblock-flags';
 import { onePer } from '../one-per';

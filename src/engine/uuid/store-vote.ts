@@ -1,5 +1,5 @@
 /** Keeps the stored vote (facts/vote.ts) in step with the UUID that this node uses. */
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { afterDeferred, refreshDerivedState } from '../state/transaction';
 import { currentUuidOf, isRealUuid, ownDiskKnowsVote } from '../facts/data-trust';
 import { doubtsAbsence, holdsStaleVote, knowsVote, uuidToVoteFor } from '../facts/vote';

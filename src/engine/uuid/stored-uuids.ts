@@ -2,7 +2,7 @@
  * The stored UUIDs of a device with a disk (engine.md 4.1, 4.2). Everything here changes the superblock in memory and
  * makes it dirty; the caller decides when it is written.
  */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { type PeerSlot09 } from '../../metadata/superblock-09';
 import { isRealUuid } from '../facts/data-trust';
 import { isAnnounced, remembers, sameUuid, withoutPrimaryBit } from '../model/lineage';

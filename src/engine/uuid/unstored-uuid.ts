@@ -2,7 +2,7 @@
  * A sync target reports the end of its resync before it has stored the new UUID. If it fails just then, it returns Inconsistent with its
  * previous UUID, older than the basis of our bitmap (bitmap-basis.ts). Its last reports distinguish that from a restored disk.
  */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isSetTo } from '../facts/data-trust';
 import { hasDisk } from '../facts/derived';

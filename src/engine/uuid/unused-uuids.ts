@@ -2,7 +2,7 @@
  * A new current UUID is unused until a write completes under it, and until then stands for the same data as its predecessor. A Primary that
  * fails or is cut off before its peers get the UUID withdraws it. Otherwise it would be unknown to all, and look like a split brain.
  */
-import { DiskState, Role } from '../../control/contract/states';
+import { DiskState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { currentUuidOf } from '../facts/data-trust';
 import { hasDisk, hasPrimaryPeer, isConnected, weakNodes } from '../facts/derived';

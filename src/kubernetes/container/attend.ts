@@ -1,8 +1,8 @@
 /** Runs the program of a container that is not ours, and beside it what the node's daemon cannot do from outside. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { runDirectoryPath } from '../../control/channel/run-directory';
-import { shellStatus, startProgram } from '../../control/program/run-to-end';
+import { runDirectoryPath } from '../../host-files/run-directory';
+import { shellStatus, startProgram } from '../../program/run-to-end';
 import { serveHandlers } from '../../daemon/handlers/container-handlers';
 import { HandlerPrograms, ownHelper } from '../../daemon/handlers/handler-programs';
 import { isModuleLoaded, say } from '../node-facts';

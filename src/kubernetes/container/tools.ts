@@ -1,8 +1,8 @@
 /** The init container of a pod whose image is not ours. */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isServed } from '../../control/channel/host-lock';
-import { runDirectoryPath } from '../../control/channel/run-directory';
+import { isServed } from '../../host-files/host-lock';
+import { runDirectoryPath } from '../../host-files/run-directory';
 import { isModuleLoaded, say } from '../node-facts';
 import { copyRelease } from '../release';
 

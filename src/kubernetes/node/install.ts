@@ -1,11 +1,11 @@
 /** The steps that run on the node itself, in the namespaces of its process 1, as a program of the release in question. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { connectToDaemon } from '../../control/channel/client';
-import { isServed } from '../../control/channel/host-lock';
-import { runningPid } from '../../control/channel/run-directory';
-import { isSuccess } from '../../control/contract/codes';
-import { votesFolderOf } from '../../control/votes/vote-files';
+import { connectToDaemon } from '../../channel/client';
+import { isServed } from '../../host-files/host-lock';
+import { runningPid } from '../../host-files/run-directory';
+import { isSuccess } from '../../contract/codes';
+import { votesFolderOf } from '../../host-files/votes/vote-files';
 import { isModuleLoaded, RUN_DIRECTORY, say, SYSTEM_PATH } from '../node-facts';
 import { OWN_ROOT, releasesIn } from '../release';
 import { plainProcess } from './plain-process';

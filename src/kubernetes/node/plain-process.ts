@@ -1,8 +1,8 @@
 /** The daemon on a node without systemd: a process beside process 1, which the pod starts again after a boot. */
 import fs from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
-import { isServed } from '../../control/channel/host-lock';
-import { runningPid } from '../../control/channel/run-directory';
+import { isServed } from '../../host-files/host-lock';
+import { runningPid } from '../../host-files/run-directory';
 import { type Mount, readMounts } from '../../system/mount-table';
 import { RUN_DIRECTORY } from '../node-facts';
 import { run, type Service } from './service';

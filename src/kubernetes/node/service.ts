@@ -1,5 +1,5 @@
 /** How the daemon is kept on a node. */
-import { runNow } from '../../control/program/run-to-end';
+import { runNow } from '../../program/run-to-end';
 
 type Variables = Readonly<Record<string, string>>;
 

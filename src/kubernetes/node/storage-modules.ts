@@ -1,5 +1,5 @@
 /** The chart deletes Piraeus's module loader, which also loads these. The satellite has no /lib/modules, and cannot. */
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { say } from '../node-facts';
 import { run } from './service';
 

@@ -1,7 +1,7 @@
 /** The daemon as drbdd.service: the packaged unit, with the node's paths and the chart's settings. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { runNow } from '../../control/program/run-to-end';
+import { runNow } from '../../program/run-to-end';
 import { OWN_ROOT, UNIT_TEMPLATE } from '../release';
 import { run, type Service } from './service';
 import { LOAD_STORAGE_MODULES } from './storage-modules';

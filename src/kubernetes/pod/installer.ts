@@ -2,10 +2,10 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { runToEnd } from '../../control/program/run-to-end';
-import { ControlClient } from '../../control/channel/client';
-import { isServed } from '../../control/channel/host-lock';
-import { errorMessage } from '../../control/program/system-error';
+import { runToEnd } from '../../program/run-to-end';
+import { ControlClient } from '../../channel/client';
+import { isServed } from '../../host-files/host-lock';
+import { errorMessage } from '../../program/system-error';
 import { RUN_DIRECTORY, say, SYSTEM_PATH } from '../node-facts';
 import { ownLibatomic, placeRelease, releaseName, releasesIn } from '../release';
 import { NODE_ROOT, whyUnsupported } from './platform';

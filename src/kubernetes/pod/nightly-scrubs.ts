@@ -1,6 +1,6 @@
 /** What drbd-scrub@.timer does on other hosts: LINSTOR's resources come and go without anybody to enable a timer. */
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 
 const HOUR = 3_600_000;
 

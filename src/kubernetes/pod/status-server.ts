@@ -1,6 +1,6 @@
 /** The pod's port: /ready for the kubelet, /metrics for Prometheus, /status for the uninstall hook. It changes nothing. */
 import http from 'node:http';
-import { socketPath } from '../../control/channel/run-directory';
+import { socketPath } from '../../host-files/run-directory';
 import { RUN_DIRECTORY } from '../node-facts';
 
 export const STATUS_PORT = 9942;

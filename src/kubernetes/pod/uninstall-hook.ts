@@ -1,7 +1,7 @@
 /** Helm's pre-delete hook. All nodes are asked first, so that a refusal leaves udrbd on all of them. */
 import net from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { say } from '../node-facts';
 import { annotatePod, listPods, type Pod } from './pod-api';
 import { type NodeStatus, STATUS_PORT } from './status-server';

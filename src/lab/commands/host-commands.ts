@@ -7,7 +7,7 @@ import { addHost, removeHost } from '../members';
 import { MOST_HOSTS, newLab, type Wishes } from '../new-lab';
 import { chosenDirectory, type LabChoice, labOption } from '../places';
 import { runInLab, type RunWishes } from '../run-in-lab';
-import { say } from '../say';
+import { say } from '../../program/write-line';
 import { parseSize } from '../size-text';
 import { chosenLab, collect, hostOf, valueOf, withChoice } from './choice';
 

@@ -1,7 +1,7 @@
 /** Commands that look, and wait. */
 import fs from 'node:fs';
 import { type Command, Option } from 'commander';
-import { logFilePath } from '../../control/channel/run-directory';
+import { logFilePath } from '../../host-files/run-directory';
 import { askDaemon } from '../in-this-process';
 import { complaints, parseCondition, whyNot } from '../conditions';
 import { type Lab, LabError } from '../lab';
@@ -9,7 +9,7 @@ import { disksOf, type LabHost } from '../lab-host';
 import { diskText, type HostStatus, labStatus, type LabStatus, linkText } from '../lab-status';
 import { type LabChoice, labName, usualLabs } from '../places';
 import { durationText, parseDuration } from '../quantities';
-import { say } from '../say';
+import { say } from '../../program/write-line';
 import { hostState } from '../daemons';
 import { loadLab } from '../lab';
 import { chosenLab, collect, hostsOf, valueOf, withChoice } from './choice';

@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import zlib from 'node:zlib';
-import { runNow } from '../../control/program/run-to-end';
+import { runNow } from '../../program/run-to-end';
 import { createLab, destroyLab, undoneOnInterrupt } from '../lab';
 import { programDirectory } from '../lab-host';
 import { DemoFailure, Narrator } from './narrator';

@@ -1,6 +1,7 @@
 /** Where the demo plays: two hosts, commands that are shown, and things that are waited for. */
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { deviceSocket, type LabHost } from '../lab-host';
 import { type Lab } from '../lab';
 import { NbdClient, PIECE } from '../nbd-client';
@@ -9,7 +10,6 @@ import { type DeviceState, readState } from './device-state';
 import { type Narrator } from './narrator';
 
 const PATIENCE = 30_000;
-const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 
 export class Stage {
   constructor(

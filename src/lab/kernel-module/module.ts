@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
-import { type Ended, runToEnd } from '../../control/program/run-to-end';
+import { type Ended, runToEnd } from '../../program/run-to-end';
 import { programDirectory } from '../lab-host';
 
 /** Text of /proc/drbd, for harnesses that show it from here: there is no way to make a file in /proc. */

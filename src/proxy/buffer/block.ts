@@ -5,9 +5,9 @@
  */
 import zlib from 'node:zlib';
 import { codecOf } from '../codecs/codecs';
-import { CODEC_NAMES, type Compression, PLUGINS } from '../../control/proxy-settings/plugins';
+import { CODEC_NAMES, type Compression, PLUGINS } from '../../options/proxy/plugins';
 import { inTurn } from '../codecs/threads';
-import { ProtocolError } from '../../control/proxy-settings/proxy-error';
+import { ProtocolError } from '../../options/proxy/proxy-error';
 import { borrow, type Loan, PAGE } from './pages';
 
 export const BLOCK_HEAD = 13;

@@ -2,7 +2,7 @@
  * What the local DRBD has sent on its data stream and the link has not taken yet. Blocks are compressed just ahead of
  * what the link takes, so that a burst has the processors to itself. The rest is compressed when room is short, or in a pause.
  */
-import { type Compression } from '../../control/proxy-settings/plugins';
+import { type Compression } from '../../options/proxy/plugins';
 import { THREADS } from '../codecs/threads';
 import { packBlock, type PackedBlock } from './block';
 import { ByteQueue } from './byte-queue';

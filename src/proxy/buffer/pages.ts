@@ -3,7 +3,7 @@
  * in memory, so that any of them can be lent to drbdd. A page is also the largest block.
  */
 import fs from 'node:fs';
-import { fileSizeFor, PAGE, PageFile, type SharedPage } from '../../control/channel/page-file';
+import { fileSizeFor, PAGE, PageFile, type SharedPage } from '../../channel/page-file';
 import { memoryFile } from '../../system/descriptors';
 import { noteGarbage } from './garbage';
 

@@ -1,5 +1,5 @@
 /** Which codec a block gets, judged by a sample of its bytes. */
-import { type CodecName, type Compression } from '../../control/proxy-settings/plugins';
+import { type CodecName, type Compression } from '../../options/proxy/plugins';
 
 /** Smaller blocks, such as barriers, are not worth a thread. */
 const SMALLEST = 256;

@@ -7,7 +7,7 @@ import zlib from 'node:zlib';
 import { ffi } from '../../system/libc';
 import { noteGarbage } from '../buffer/garbage';
 import { PAGE } from '../buffer/pages';
-import { CODEC_NAMES, type CodecName } from '../../control/proxy-settings/plugins';
+import { CODEC_NAMES, type CodecName } from '../../options/proxy/plugins';
 
 /** Both return the bytes written to `target`: 0 if they do not fit, or if `source` is damaged. */
 export interface Codec {

@@ -1,7 +1,7 @@
 /** Shares the threads that compress among all connections, and bounds the memory of their codecs. */
 import os from 'node:os';
 import { cFunction } from '../../system/libc';
-import { type Compression } from '../../control/proxy-settings/plugins';
+import { type Compression } from '../../options/proxy/plugins';
 
 /** Node's pool has four. */
 const POOL = 4;

@@ -2,10 +2,10 @@
 import fs from 'node:fs';
 import net from 'node:net';
 import path from 'node:path';
-import { type Environment, trustedSocketExists } from '../../control/channel/run-directory';
-import { type BackgroundProgram, logTail, startInBackground } from '../../control/channel/start-daemon';
-import { errorCode, errorText } from '../../control/program/system-error';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
+import { type Environment, trustedSocketExists } from '../../host-files/run-directory';
+import { type BackgroundProgram, logTail, startInBackground } from '../../channel/start-daemon';
+import { errorCode, errorText } from '../../program/system-error';
+import { ProxyError } from '../../options/proxy/proxy-error';
 import { proxyLogPath, proxySocketPath, type Reply } from './places';
 
 /** Milliseconds. */

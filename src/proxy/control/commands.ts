@@ -1,11 +1,11 @@
 /** The connections of a proxy, and the commands of drbd-proxy-ctl on them. */
-import { fingerprintOf } from '../../control/channel/secret-key';
+import { fingerprintOf } from '../../host-files/secret-key';
 import { type Addresses, Connection } from '../connection';
 import { readKeys } from '../link/encryption';
 import { type Surroundings } from '../link/outside';
 import { LEVELS, setLogLevel } from '../log';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
-import { Settings } from '../../control/proxy-settings/settings';
+import { ProxyError } from '../../options/proxy/proxy-error';
+import { Settings } from '../../options/proxy/settings';
 import { addressText, isSameFamily, parseAddress } from '../sockets/address';
 import { COMMAND_HELP } from './help';
 import { metricsText } from './metrics';

@@ -1,6 +1,6 @@
 /** The proxy's files in the run directory of its host. */
 import path from 'node:path';
-import { socketPath } from '../../control/channel/run-directory';
+import { socketPath } from '../../host-files/run-directory';
 
 export const proxySocketPath = (directory: string): string => socketPath(directory, 'proxy.sock');
 export const proxyPidPath = (directory: string): string => path.join(directory, 'drbd-proxy.pid');

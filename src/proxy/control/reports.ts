@@ -1,7 +1,7 @@
 /** What `show` prints. */
 import { usable } from '../codecs/choose';
 import { codecOf, LIBRARIES } from '../codecs/codecs';
-import { CODEC_NAMES, PLUGINS } from '../../control/proxy-settings/plugins';
+import { CODEC_NAMES, PLUGINS } from '../../options/proxy/plugins';
 import { type Connection } from '../connection';
 import { addressText } from '../sockets/address';
 

@@ -1,10 +1,10 @@
 /** The control socket, which only the proxy's user can open. */
 import fs from 'node:fs';
 import net from 'node:net';
-import { LineReader } from '../../control/channel/line-reader';
+import { LineReader } from '../../channel/line-reader';
 import { type ListeningSocket, listenPrivately } from '../../system/listening-socket';
 import { ConnectionLog } from '../log';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
+import { ProxyError } from '../../options/proxy/proxy-error';
 import { type Commands } from './commands';
 import { type Reply } from './places';
 

@@ -6,7 +6,7 @@
  * stream opens the missing one at once.
  */
 import fs from 'node:fs';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { type ListeningSocket } from '../../system/listening-socket';
 import { MAGIC_80 } from '../../wire/header';
 import { type StreamName } from '../link/frames';

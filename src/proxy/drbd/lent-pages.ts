@@ -1,6 +1,6 @@
 /** The data stream of a drbdd that writes it into pages of the buffer (docs/internals/proxy.md, "Pages lent to drbdd"). */
-import { type SharedPage } from '../../control/channel/page-file';
-import { type LineListener, NEW, type PageLine, WAKE_UP } from '../../control/channel/page-line';
+import { type SharedPage } from '../../channel/page-file';
+import { type LineListener, NEW, type PageLine, WAKE_UP } from '../../channel/page-line';
 import { type Message } from '../../system/message-socket';
 import { Page, PAGE, pageFile } from '../buffer/pages';
 

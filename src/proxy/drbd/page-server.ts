@@ -1,6 +1,6 @@
 /** The socket on which the drbdd of this host asks for pages. Only the proxy's user can open it. */
 import fs from 'node:fs';
-import { PageLine } from '../../control/channel/page-line';
+import { PageLine } from '../../channel/page-line';
 import { type ListeningSocket, listenPrivately } from '../../system/listening-socket';
 import { openForMessages } from '../../system/message-socket';
 

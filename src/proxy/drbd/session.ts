@@ -3,7 +3,7 @@
  * acknowledgements and answers to pings come from the far DRBD.
  */
 import { OfferMarker } from '../../wire/encryption-offer';
-import { type PageLine } from '../../control/channel/page-line';
+import { type PageLine } from '../../channel/page-line';
 import { Backlog } from '../buffer/backlog';
 import { Inbound } from '../buffer/inbound';
 import { Outbound } from '../buffer/outbound';
@@ -11,8 +11,8 @@ import { type Page, PAGE } from '../buffer/pages';
 import { chooseCompression, lightest } from '../codecs/choose';
 import { LONGEST_PIECE, type StreamName } from '../link/frames';
 import { type Link } from '../link/link';
-import { ProtocolError } from '../../control/proxy-settings/proxy-error';
-import { type Settings } from '../../control/proxy-settings/settings';
+import { ProtocolError } from '../../options/proxy/proxy-error';
+import { type Settings } from '../../options/proxy/settings';
 import { type SocketChannel } from '../sockets/channel';
 import { LentPages } from './lent-pages';
 

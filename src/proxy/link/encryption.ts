@@ -3,9 +3,9 @@ import fs from 'node:fs';
 import type net from 'node:net';
 import path from 'node:path';
 import tls from 'node:tls';
-import { errorCode, errorMessage, errorText } from '../../control/program/system-error';
+import { errorCode, errorMessage, errorText } from '../../program/system-error';
 import { revocationLists } from '../../daemon/network/revocation-lists';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
+import { ProxyError } from '../../options/proxy/proxy-error';
 import { reasonOf } from '../sockets/tcp';
 
 /** Read for each socket: certificates are renewed. Throws ProxyError. */

@@ -2,7 +2,7 @@
  * What two proxies say to each other, over one TCP connection. Each begins with MAGIC; frames follow: u8 type, u24 length
  * and the payload. Numbers are u32, big endian. docs/internals/proxy.md tells the order.
  */
-import { ProtocolError } from '../../control/proxy-settings/proxy-error';
+import { ProtocolError } from '../../options/proxy/proxy-error';
 
 export const MAGIC = Buffer.from('udrbdpxy');
 const FRAME_HEAD = 4;

@@ -3,10 +3,10 @@
  * two sockets. The proxy with the greater identity leads: it chooses one. If both have a key, TLS begins after `hello`, and the
  * greeting is repeated inside it.
  */
-import { keyFromSecret } from '../../control/channel/secret-key';
+import { keyFromSecret } from '../../host-files/secret-key';
 import { installedCodecs } from '../codecs/codecs';
-import { PLUGINS } from '../../control/proxy-settings/plugins';
-import { ProtocolError } from '../../control/proxy-settings/proxy-error';
+import { PLUGINS } from '../../options/proxy/plugins';
+import { ProtocolError } from '../../options/proxy/proxy-error';
 import { type Channel, type Receiver } from '../sockets/channel';
 import { type FrameHandler, FrameReader, MAGIC, type Message, messageFrame } from './frames';
 import { KeyedChannel } from './keyed-channel';

@@ -1,9 +1,9 @@
 /** The key that drbdadm has derived from the resource's shared secret, and the record that the far proxy has used it. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { errorText } from '../../control/program/system-error';
-import { encryptedPeerFile, encryptedPeersFolder } from '../../control/votes/encrypted-peers';
-import { votesFolderOf } from '../../control/votes/vote-files';
+import { errorText } from '../../program/system-error';
+import { encryptedPeerFile, encryptedPeersFolder } from '../../host-files/votes/encrypted-peers';
+import { votesFolderOf } from '../../host-files/votes/vote-files';
 import { type ConnectionLog } from '../log';
 
 export class LinkKey {

@@ -1,8 +1,8 @@
 /** The connection to the far proxy, once both have agreed on it. Only bulk data ever waits here. */
 import { type Loan } from '../buffer/pages';
-import { type CodecName } from '../../control/proxy-settings/plugins';
-import { ProtocolError } from '../../control/proxy-settings/proxy-error';
-import { type Settings } from '../../control/proxy-settings/settings';
+import { type CodecName } from '../../options/proxy/plugins';
+import { ProtocolError } from '../../options/proxy/proxy-error';
+import { type Settings } from '../../options/proxy/settings';
 import { type Channel, type Receiver } from '../sockets/channel';
 import { RateLimit } from './rate-limit';
 import {

@@ -2,11 +2,11 @@
 import { randomInt } from 'node:crypto';
 import fs from 'node:fs';
 import net from 'node:net';
-import { errorMessage } from '../../control/program/system-error';
+import { errorMessage } from '../../program/system-error';
 import { setBuffers } from '../../daemon/network/socket-buffers';
 import { type ListeningSocket } from '../../system/listening-socket';
 import { type ConnectionLog } from '../log';
-import { type Settings } from '../../control/proxy-settings/settings';
+import { type Settings } from '../../options/proxy/settings';
 import { type Address, addressText, isSameHost } from '../sockets/address';
 import { SocketChannel } from '../sockets/channel';
 import { dial, listenOn, reasonOf } from '../sockets/tcp';

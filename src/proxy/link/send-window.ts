@@ -3,7 +3,7 @@
  * pings would wait behind seconds of data. So no more is sent than the link delivers in a round trip and a little more.
  * Times are milliseconds.
  */
-import { ProtocolError } from '../../control/proxy-settings/proxy-error';
+import { ProtocolError } from '../../options/proxy/proxy-error';
 import { LONGEST_PIECE } from './frames';
 import { RateLimit } from './rate-limit';
 

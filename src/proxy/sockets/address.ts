@@ -1,6 +1,6 @@
 /** Addresses as drbdadm passes them: `10.0.0.1:7789` or `[fd00::1]:7789`. */
 import net from 'node:net';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
+import { ProxyError } from '../../options/proxy/proxy-error';
 
 export interface Address {
   readonly host: string;

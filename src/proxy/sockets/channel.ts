@@ -1,6 +1,6 @@
 /** An open socket, plain or encrypted, whose receiver can be replaced. */
 import net from 'node:net';
-import { connectionName } from '../../control/channel/page-line';
+import { connectionName } from '../../channel/page-line';
 import { setOption } from '../../system/sockets';
 import { noteGarbage } from '../buffer/garbage';
 import { reasonOf } from './tcp';

@@ -1,12 +1,12 @@
 /** Listening and connecting, with descriptors: Node's own servers would allocate a buffer for every read. */
 import fs from 'node:fs';
-import { errorCode, errorText } from '../../control/program/system-error';
+import { errorCode, errorText } from '../../program/system-error';
 import { systemError } from '../../system/libc';
 import { boundTcpSocket, ListeningSocket } from '../../system/listening-socket';
 import { ipAddress } from '../../system/socket-address';
 import { connect, optionOf, prepared } from '../../system/sockets';
 import { watchDescriptor } from '../../system/watch-descriptor';
-import { ProxyError } from '../../control/proxy-settings/proxy-error';
+import { ProxyError } from '../../options/proxy/proxy-error';
 import { type Address, addressText } from './address';
 
 /** Milliseconds. */

@@ -1,5 +1,5 @@
 /** Watches a rehearsed cluster: what its policies decide, what is synced, and its states over time. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { type ManagedCluster, resyncBits, type Watcher } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
 import { statusOf } from '../../simulation/managed/node-status';

@@ -2,7 +2,7 @@
  * A case as a shell script for `udrbd lab run`. It makes the faults, does what the cluster manager and the operator did in
  * the rehearsal, and ends with status 1 unless the daemons reach the rehearsed state after each step.
  */
-import { shellWord } from '../../control/program/shell';
+import { shellWord } from '../../program/shell';
 import { nodeIdOf, type Step } from '../../simulation/history/parse-history';
 import { isAsynchronous } from '../../simulation/cluster/layout';
 import { isConnected, type NodeStatus } from '../../simulation/managed/node-status';

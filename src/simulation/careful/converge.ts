@@ -1,4 +1,4 @@
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { DETACH_IN_TURN } from '../../engine/data/reads/read-errors';
 import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';

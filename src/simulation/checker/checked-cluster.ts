@@ -1,4 +1,4 @@
-import { ConnectionState, DiskState, ReplicationState } from '../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { Cluster } from '../cluster/cluster';
 import { DiskPositions } from './disk-positions';

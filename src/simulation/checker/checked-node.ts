@@ -1,6 +1,6 @@
 /** A node under the checker, which also watches the commands that it is given. */
-import { type ControlRequest } from '../../control/contract/requests';
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { type ControlRequest } from '../../contract/requests';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { sameUuid } from '../../engine/model/lineage';
 import { type PeerFault } from '../../engine/model/packet-handler';
 import { DeviceFlag } from '../../metadata/superblock-flags';

@@ -1,10 +1,5 @@
 /** Is the cluster healthy: all connected, UpToDate and in sync, on every volume? */
-import {
-  DiskState,
-  diskStateName,
-  ReplicationState,
-  replicationStateName,
-} from '../../control/contract/states';
+import { DiskState, diskStateName, ReplicationState, replicationStateName } from '../../contract/states';
 import { outOfSyncBits } from '../../engine/model/meta-data';
 import { type Device } from '../../engine/model/objects';
 import { type Cluster } from '../cluster/cluster';

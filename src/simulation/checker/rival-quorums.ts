@@ -1,5 +1,5 @@
 /** What must hold for the votes once a cluster has settled, whether or not anything is written. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
 import { hasNode, NO_NODES } from '../../engine/node-mask';
 import { type ManagedCluster } from '../managed/managed-cluster';

@@ -2,8 +2,8 @@
  * What has to be on stable storage whenever a write or a flush completes under protocol C (docs/architecture.md). Where that is broken,
  * some further faults lose the write, so the search does not have to hit upon them.
  */
-import { isByConfiguration, join, type Seat, seatOf } from '../../control/contract/membership';
-import { ConnectionState } from '../../control/contract/states';
+import { isByConfiguration, join, type Seat, seatOf } from '../../contract/membership';
+import { ConnectionState } from '../../contract/states';
 import { absentNodes } from '../../engine/disk/superblock-writer';
 import { hasPrimaryPeer } from '../../engine/facts/derived';
 import { hasNode } from '../../engine/node-mask';

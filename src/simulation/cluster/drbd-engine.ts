@@ -1,5 +1,5 @@
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
-import { type ConnectionState, DiskState, ReplicationState, Role } from '../../control/contract/states';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
+import { type ConnectionState, DiskState, ReplicationState, Role } from '../../contract/states';
 import { handleRequest } from '../../engine/admin/handle-request';
 import { createHost } from '../../engine/create-host';
 import { type Host } from '../../engine/host';

@@ -1,11 +1,11 @@
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
 import {
   ConnectionState,
   type DiskState,
   ReplicationState,
   replicationStateName,
   type Role,
-} from '../../control/contract/states';
+} from '../../contract/states';
 import { type ExportListener } from '../../engine/application-io';
 import { type PeerFault } from '../../engine/model/packet-handler';
 import { type EnginePorts } from '../../engine/ports';

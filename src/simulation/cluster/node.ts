@@ -1,6 +1,6 @@
 /** One host of a simulated cluster: its machine, its engine while that runs, and what drbdadm does there. */
-import { isSuccess } from '../../control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../control/contract/requests';
+import { isSuccess } from '../../contract/codes';
+import { type ControlReply, type ControlRequest } from '../../contract/requests';
 import {
   ConnectionState,
   connectionStateName,
@@ -10,7 +10,7 @@ import {
   replicationStateName,
   Role,
   roleName,
-} from '../../control/contract/states';
+} from '../../contract/states';
 import { type ExportedDevice } from '../../engine/application-io';
 import { type Device } from '../../engine/model/objects';
 import { type PeerFault } from '../../engine/model/packet-handler';

@@ -1,6 +1,6 @@
 /** The requests that drbdadm sends. They are for volume 0; `forVolume` makes them for another one. */
-import { type ControlRequest } from '../../control/contract/requests';
-import { MetaIndex } from '../../control/contract/states';
+import { type ControlRequest } from '../../contract/requests';
+import { MetaIndex } from '../../contract/states';
 import { type DiskOptions, type ResourceOptions } from '../../options/option-values';
 
 export const resourceName = 'r0';

@@ -1,10 +1,5 @@
 /** One block in the trace: who has what of it, where it is out of sync, and the UUIDs of the disks. */
-import {
-  connectionStateName,
-  diskStateName,
-  replicationStateName,
-  roleName,
-} from '../../control/contract/states';
+import { connectionStateName, diskStateName, replicationStateName, roleName } from '../../contract/states';
 import { contentsOf, describeContent, sectorBytes, sectorsPerBlock } from '../checker/tagged-sectors';
 import { type Cluster } from './cluster';
 import { type Node } from './node';

@@ -1,10 +1,10 @@
 /** What a history may expect of a host, in the words of `drbdsetup status`. */
-import { connectionStateName, diskStateName, replicationStateName } from '../../control/contract/states';
+import { connectionStateName, diskStateName, replicationStateName } from '../../contract/states';
 import { type Node } from '../cluster/node';
 import { type PeerView } from '../cluster/engine-view';
 import { contents } from '../cluster/watch-block';
 import { type Arguments } from './arguments';
-import { isByConfiguration, type Voters } from '../../control/contract/membership';
+import { isByConfiguration, type Voters } from '../../contract/membership';
 import { nodesIn } from '../../engine/node-mask';
 import { letterOf } from '../cluster/layout';
 import { resourceName } from '../cluster/requests';

@@ -1,6 +1,6 @@
 /** The steps that every history has: faults, their repairs, and commands that leave the roles alone. */
-import { type ControlRequest } from '../../control/contract/requests';
-import { DiskState } from '../../control/contract/states';
+import { type ControlRequest } from '../../contract/requests';
+import { DiskState } from '../../contract/states';
 import { type Cluster } from '../cluster/cluster';
 import { type Node } from '../cluster/node';
 import * as requests from '../cluster/requests';

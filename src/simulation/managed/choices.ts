@@ -1,5 +1,5 @@
 /** What can happen to a managed cluster next: faults, operations, and the repairs that end either. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { type Step } from '../history/parse-history';
 import { canInvalidate } from '../history/steps';
 import { type ManagedCluster } from './managed-cluster';

@@ -1,5 +1,5 @@
 /** In a cluster whose members change, each node has a drbd.conf of its own, and gets the newest one only when it is adjusted. */
-import { surelyKeepsQuorum } from '../../control/contract/quorum';
+import { surelyKeepsQuorum } from '../../contract/quorum';
 import { type NodeLayout } from '../cluster/layout';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';

@@ -2,7 +2,7 @@
  * Which disks a write in flight may complete on. While a Primary is away its peers may resync each other in either direction, since no
  * completed write is at stake. So a copy counts only if it was made since that node last connected to the Primary.
  */
-import { ConnectionState } from '../../control/contract/states';
+import { ConnectionState } from '../../contract/states';
 import { type ManagedNode } from './managed-node';
 import { offsetOf, volumeOf, type Write } from './write-ledger';
 

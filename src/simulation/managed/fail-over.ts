@@ -1,5 +1,5 @@
 /** While faults last, the disks that are left have to resync each other and take over. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { subsetsOf } from './availability';
 import { hasThrottledResync } from './health';
 import { type ManagedCluster } from './managed-cluster';

@@ -2,7 +2,7 @@
  * A cluster as it runs unattended: a cluster manager, an application that commits, and nobody who looks before acting.
  * The application commits at each step, and whenever the status of its node changes.
  */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { awaitPeer } from '../../engine/restart/await-peer';
 import { Cluster } from '../cluster/cluster';
 import { engineSpeaking } from '../cluster/drbd-engine';

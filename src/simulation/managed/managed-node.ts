@@ -1,6 +1,6 @@
 /** One host of a managed cluster. */
-import { type ControlRequest } from '../../control/contract/requests';
-import { ConnectionState, DiskState } from '../../control/contract/states';
+import { type ControlRequest } from '../../contract/requests';
+import { ConnectionState, DiskState } from '../../contract/states';
 import { type EnginePorts } from '../../engine/ports';
 import { peerDeviceDefaults } from '../../options/option-values';
 import { type Done, isDone, Node } from '../cluster/node';

@@ -1,5 +1,5 @@
 /** The steps of a history with `manager`. Roles and writes are the manager's business. */
-import { type ControlRequest } from '../../control/contract/requests';
+import { type ControlRequest } from '../../contract/requests';
 import { checkVotes } from '../checker/rival-quorums';
 import { isDone } from '../cluster/node';
 import {

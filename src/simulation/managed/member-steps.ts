@@ -1,5 +1,5 @@
 /** Steps that change the members of a cluster as an administrator does: edit drbd.conf, then `apply` it to one node after the other. */
-import { type ControlRequest } from '../../control/contract/requests';
+import { type ControlRequest } from '../../contract/requests';
 import { DeviceFlag } from '../../metadata/superblock-flags';
 import { isDone } from '../cluster/node';
 import { downRequest, resourceOptionsRequest, toPeer } from '../cluster/requests';

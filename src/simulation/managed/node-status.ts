@@ -1,5 +1,5 @@
 /** What `drbdadm status` would show on a node of a managed cluster. */
-import { ConnectionState, diskStateName } from '../../control/contract/states';
+import { ConnectionState, diskStateName } from '../../contract/states';
 import { linkOf } from '../cluster/engine-view';
 import { type ManagedNode } from './managed-node';
 

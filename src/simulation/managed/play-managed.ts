@@ -1,5 +1,5 @@
 /** Plays steps on a managed cluster, and checks the promise whenever it has settled. */
-import { DiskState } from '../../control/contract/states';
+import { DiskState } from '../../contract/states';
 import { PACKETS } from '../../wire/packet-table';
 import { failureOf, Violation } from '../cluster/violation';
 import { type Counted, onlyLooks, type PacketPause, type Pause, type Step } from '../history/parse-history';

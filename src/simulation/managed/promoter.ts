@@ -2,7 +2,7 @@
  * The cluster manager, modelled on drbd-reactor's promoter. Each node decides by its own status alone: it promotes when
  * DRBD would allow that, and stops the application and demotes after an I/O error. Nothing is ever promoted by force.
  */
-import { ConnectionState, DiskState, Role } from '../../control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { isDone } from '../cluster/node';
 import { roleRequest } from '../cluster/requests';
 import { type ManagedCluster } from './managed-cluster';

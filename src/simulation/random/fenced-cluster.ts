@@ -1,5 +1,5 @@
 /** The workload `fenced`: several volumes, fencing policies, two Primaries and resyncs by checksum. */
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type Opener } from '../../engine/application-io';
 import { type PeerDevice } from '../../engine/model/objects';
 import { compareDisks, throwViolation } from '../checker/compare-disks';

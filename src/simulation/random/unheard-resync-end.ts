@@ -1,4 +1,4 @@
-import { DiskState, ReplicationState } from '../../control/contract/states';
+import { DiskState, ReplicationState } from '../../contract/states';
 import { type RandomStream } from '../world/random-stream';
 import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';

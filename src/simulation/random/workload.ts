@@ -2,8 +2,8 @@
  * The steps of a random run. Most are drawn as a line of a history; a choice that makes no sense at the moment is drawn
  * again. The operator is careful (change-roles.ts).
  */
-import { type ControlRequest } from '../../control/contract/requests';
-import { DiskState } from '../../control/contract/states';
+import { type ControlRequest } from '../../contract/requests';
+import { DiskState } from '../../contract/states';
 import { demote, promotable, promote } from '../careful/change-roles';
 import { type CheckedCluster } from '../checker/checked-cluster';
 import { type CheckedNode } from '../checker/checked-node';

@@ -1,4 +1,4 @@
-import { NO_MEMBERSHIP } from '../../control/contract/membership';
+import { NO_MEMBERSHIP } from '../../contract/membership';
 import { type StoredVotes, type Vote } from '../../engine/ports';
 import { HostEvent, type HostLife } from './host-life';
 import { type RandomStream } from './random-stream';

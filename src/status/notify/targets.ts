@@ -1,6 +1,6 @@
 /** Where notifications go: a mail address, a webhook or a command. */
-import { failureOf, startProgram } from '../../control/program/run-to-end';
-import { errorMessage } from '../../control/program/system-error';
+import { failureOf, startProgram } from '../../program/run-to-end';
+import { errorMessage } from '../../program/system-error';
 import { type ReportFinding } from '../../health/report';
 
 export interface Message {

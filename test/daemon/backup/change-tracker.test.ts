@@ -1,6 +1,6 @@
 /** The tracker against a model, with a superblock and files whose writes complete late, fail, or are cut off by a crash. */
 import * as fc from 'fast-check';
-import { TRACKED_BLOCK } from '../../../src/control/channel/backup-line';
+import { TRACKED_BLOCK } from '../../../src/channel/backup-line';
 import { addPage, BlockSet, PAGE_SPAN } from '../../../src/daemon/backup/block-set';
 import {
   type ChangeFiles,

@@ -2,8 +2,8 @@ import fs from 'node:fs';
 import net from 'node:net';
 import os from 'node:os';
 import path from 'node:path';
-import { decodeSupervisorMessage } from '../../../src/control/channel/job-codec';
-import { connectJob } from '../../../src/control/channel/job-line';
+import { decodeSupervisorMessage } from '../../../src/channel/job-codec';
+import { connectJob } from '../../../src/channel/job-line';
 import { type JobContext, type JobKind, JobServer } from '../../../src/daemon/jobs/job-server';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
 

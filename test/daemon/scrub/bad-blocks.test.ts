@@ -1,5 +1,5 @@
 /** One bad block costs one block: read errors on the only disk with the data, mostly during a resync. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type Extent, type Opener } from '../../../src/engine/application-io';
 import { MOST_LOST_RANGES } from '../../../src/metadata/lost-sectors';
 import { setLink } from '../../engine/hosts/clients';

@@ -4,8 +4,8 @@
  * Only a block whose damage a resync has copied to a second disk is exempt (docs/internals/known-issues.md): its majority is wrong.
  * On disks with checksums nothing is exempt: no read returns damage or fails, and no damage is ever written.
  */
-import { DiskState } from '../../../src/control/contract/states';
-import { type Damage } from '../../../src/control/scrub/findings';
+import { DiskState } from '../../../src/contract/states';
+import { type Damage } from '../../../src/host-files/scrub/findings';
 import { Rewriter } from '../../../src/daemon/scrub/rewriter';
 import { type Opener } from '../../../src/engine/application-io';
 import { RandomStream } from '../../../src/simulation/world/random-stream';

@@ -1,9 +1,9 @@
 /** Simulated hosts whose disks rot: blocks change by themselves, or cannot be read until they are written. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
-import { diagnose } from '../../../src/control/diagnosis/diagnose';
-import { type Finding, Weight } from '../../../src/control/diagnosis/finding';
-import { type Damage, type Stretch } from '../../../src/control/scrub/findings';
-import { type OldData, type ScrubOrder } from '../../../src/control/scrub/scrub-line';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
+import { diagnose } from '../../../src/diagnosis/diagnose';
+import { type Finding, Weight } from '../../../src/diagnosis/finding';
+import { type Damage, type Stretch } from '../../../src/host-files/scrub/findings';
+import { type OldData, type ScrubOrder } from '../../../src/channel/scrub-line';
 import { DiskInFront } from '../../../src/daemon/disk/disk-in-front';
 import { Scrub } from '../../../src/daemon/scrub/scrub';
 import { type Disk, type DiskWaiter, Errno } from '../../../src/engine/ports';

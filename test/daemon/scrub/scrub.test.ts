@@ -1,9 +1,9 @@
 /** The decisions of a scrub, and the repair of read errors, on simulated hosts. */
-import { DiskState, Role } from '../../../src/control/contract/states';
-import { verdictText } from '../../../src/control/diagnosis/scrub-findings';
-import { knownDamage, withStretch } from '../../../src/control/scrub/findings';
-import { type ScrubOrder } from '../../../src/control/scrub/scrub-line';
-import { emptyRecord } from '../../../src/control/scrub/shared-findings';
+import { DiskState, Role } from '../../../src/contract/states';
+import { verdictText } from '../../../src/diagnosis/scrub-findings';
+import { knownDamage, withStretch } from '../../../src/host-files/scrub/findings';
+import { type ScrubOrder } from '../../../src/channel/scrub-line';
+import { emptyRecord } from '../../../src/host-files/scrub/shared-findings';
 import { Errno } from '../../../src/engine/ports';
 import { setLink } from '../../engine/hosts/clients';
 import { BLOCK, BLOCKS, blocksIn, filled, RottingCluster, ScrubRun, type Shape } from './rotting-cluster';

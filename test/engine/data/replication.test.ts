@@ -1,4 +1,4 @@
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { type NetOptions } from '../../../src/engine/options';
 import { type Opener } from '../../../src/engine/application-io';
 import { seeds } from '../../depth';

@@ -3,7 +3,7 @@
  * (handshake, P_STATE) is done by hand: states are imposed by tests.
  */
 import { createHash } from 'node:crypto';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 
 import { createConnection, createDevice, createResource } from '../../../src/engine/admin/object-tree';
 import { type Opener } from '../../../src/engine/application-io';

@@ -1,6 +1,6 @@
 /** Commands that meet a limit of DRBD 8.4, or another command. */
-import { ErrorCode, isSuccess } from '../../../src/control/contract/codes';
-import { type ControlReply } from '../../../src/control/contract/requests';
+import { ErrorCode, isSuccess } from '../../../src/contract/codes';
+import { type ControlReply } from '../../../src/contract/requests';
 import { volumeOf } from '../../../src/engine/drbd84/session';
 import { newCurrentUuidByAdmin } from '../../../src/engine/uuid/new-current-uuid';
 import { DISK } from '../hosts/grown-disks';

@@ -1,5 +1,5 @@
 /** The engine in the place of one node of a recording with DRBD 8.4. */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { SYNC_UUID_STEP } from '../../../src/engine/drbd84/compare-uuids';
 import { type Host } from '../../../src/engine/host';
 import { withoutPrimaryBit } from '../../../src/engine/model/lineage';

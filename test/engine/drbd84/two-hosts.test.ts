@@ -1,6 +1,6 @@
 /** What the engine decides when its peer speaks the protocol of DRBD 8.4. */
-import { ErrorCode, StateCode } from '../../../src/control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ErrorCode, StateCode } from '../../../src/contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { DP } from '../../../src/wire/packets';
 import { mark, marks, peerOf } from '../hosts/inside';
 import { type TestHost } from '../hosts/two-hosts';

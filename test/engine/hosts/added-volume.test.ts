@@ -2,8 +2,8 @@
 // Differences from the kernel module that are tested here:
 // - A peer with some Outdated volumes returns while it is being fenced. udrbd: the Outdated volumes do; otherwise they
 //   would become UpToDate without the next write. Kernel module: no volume gets a new UUID.
-import { type ControlRequest } from '../../../src/control/contract/requests';
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { type ControlRequest } from '../../../src/contract/requests';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';
 import { setLink } from './clients';

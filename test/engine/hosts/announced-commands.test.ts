@@ -1,7 +1,7 @@
 /** Commands and connections that went wrong in DRBD before 9.3.4 and 9.3.5, according to their announcements. */
-import { ErrorCode, isSuccess } from '../../../src/control/contract/codes';
-import { type ControlRequest } from '../../../src/control/contract/requests';
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ErrorCode, isSuccess } from '../../../src/contract/codes';
+import { type ControlRequest } from '../../../src/contract/requests';
+import { ReplicationState } from '../../../src/contract/states';
 import { sizesPacket } from '../../../src/engine/send/announce';
 import { DeviceFlag } from '../../../src/metadata/superblock-flags';
 import { applyActivityLog, readSuperblock } from '../../../src/simulation/metadata-tool';

@@ -1,5 +1,5 @@
 /** Resyncs that went wrong in DRBD before 9.3.4 and 9.3.5, according to their announcements. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { targetRunOf } from '../../../src/engine/model/resync-run';
 import { DISK } from './grown-disks';
 import { mark, marks, peerOf } from './inside';

@@ -1,6 +1,6 @@
 /** A disk was away while another got a full sync. That one has all bits set for it, and its source an exact bitmap. */
-import { StateCode } from '../../../src/control/contract/codes';
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { StateCode } from '../../../src/contract/codes';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { marks, peerOf } from './inside';
 import { QuorumCluster } from './quorum-cluster';
 import { DATA_SECTORS, type TestHost } from './two-hosts';

@@ -1,5 +1,5 @@
 /** load-balance-paths: one connection over several paths at once. */
-import { ConnectionState } from '../../../src/control/contract/states';
+import { ConnectionState } from '../../../src/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { peerOf } from './inside';
 import { secondAddress, type TestHost, twoHosts, twoInSync } from './two-hosts';

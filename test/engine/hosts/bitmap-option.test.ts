@@ -1,5 +1,5 @@
 /** The disk option `bitmap no` is for a disk without peers. */
-import { ErrorCode } from '../../../src/control/contract/codes';
+import { ErrorCode } from '../../../src/contract/codes';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { DATA_SECTORS, type TestHost, twoInSync } from './two-hosts';

@@ -1,5 +1,5 @@
 /** A resync that only one side has decided on gets no bitmap (handshake/expect-bitmap.ts). */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { expectBitmap } from '../../../src/engine/handshake/expect-bitmap';
 import { decideAlone, peerOf, threeSecondaries } from './inside';
 

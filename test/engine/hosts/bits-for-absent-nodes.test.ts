@@ -4,7 +4,7 @@
 //   set before the node left. udrbd: all ones: not in sync. Kernel module: 0: in sync.
 // - A peer reports a third node as in sync with it, while it has bits set for us. udrbd: the bits stay. Kernel module:
 //   our bits for the third node are cleared.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { setBitmapUuid } from '../../../src/engine/uuid/stored-uuids';
 import { type World } from '../../../src/simulation/world/world';
 import { UUID_NOT_IN_SYNC } from '../../../src/wire/uuids110';

@@ -2,7 +2,7 @@
  * A kernel module that has blocks marked for us, and finds both of us in sync by their identifiers, forgets these marks in the handshake:
  * the end of a resync was lost on its way, and writes with it. We take what it says at its word, and are brought what is marked.
  */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { type Announced, type PeerDevice } from '../../../src/engine/model/objects';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { type TestHost, twoInSync } from './two-hosts';

@@ -1,5 +1,5 @@
 /** The disks of both hosts refuse the same block: every write that was acknowledged is on both (engine.md 9.1, 9.3). */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { Errno } from '../../../src/engine/ports';
 import { type World } from '../../../src/simulation/world/world';

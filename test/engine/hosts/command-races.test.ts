@@ -1,6 +1,6 @@
 /** Commands that meet another command, a slow handler, a failing disk or a connected peer. */
-import { ErrorCode, isSuccess, StateCode } from '../../../src/control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../../src/control/contract/requests';
+import { ErrorCode, isSuccess, StateCode } from '../../../src/contract/codes';
+import { type ControlReply, type ControlRequest } from '../../../src/contract/requests';
 import { sendProtocol } from '../../../src/engine/connection/agree';
 import { onPeerDagtag } from '../../../src/engine/handshake/lost-primary';
 import { takeDown } from '../../../src/engine/restart/leave-cluster';

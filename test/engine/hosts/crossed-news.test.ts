@@ -24,7 +24,7 @@
 //   module: peers learn the dagtag with the next write, and a resync that depends on it waits until then.
 // - After an attach, one side decides on a resync and the other does not. udrbd: they reconnect after 3 s. Kernel
 //   module: the first waits for a bitmap forever.
-import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../../src/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { onPeerDagtag } from '../../../src/engine/handshake/lost-primary';
 import { raiseDisk } from '../../../src/engine/state/raise-disk';

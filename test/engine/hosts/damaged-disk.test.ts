@@ -3,7 +3,7 @@
 // - A verify finds blocks that differ. udrbd: keeps them apart from the bitmap. Only `invalidate`, `invalidate-remote`,
 //   `--discard-my-data`, or `disconnect` and `connect` with a Primary that does not differ from two disks resyncs them.
 //   Kernel module: sets bits, which the next resync copies in its own direction.
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { peerDeviceStatistics } from '../../../src/engine/notify/snapshot';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
 

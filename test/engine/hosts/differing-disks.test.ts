@@ -1,5 +1,5 @@
 /** Hosts whose disks differ in size or in their sectors (engine.md 5.5). */
-import { ConnectionState, DiskState } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState } from '../../../src/contract/states';
 import { createMetadata } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { upClient } from './clients';

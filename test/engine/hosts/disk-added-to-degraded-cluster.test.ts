@@ -1,5 +1,5 @@
 /** A disk is lost for good, and a blank one is added. It is a learner until the members have agreed on it. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 

@@ -1,5 +1,5 @@
 /** Two disks differ in a block, and nobody knows which is right. Both versions stay until the block is written or somebody chooses. */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { DISK, type TestHost } from './two-hosts';
 

@@ -1,5 +1,5 @@
 // A disk that the new Primary reaches only through a tiebreaker, as in LINBIT's scenario quorum-far-away-and-down.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 

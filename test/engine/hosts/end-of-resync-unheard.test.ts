@@ -2,7 +2,7 @@
  * A resync ends, and the connection is lost before its source hears of that; the application goes on writing. Again and again. What the
  * target lacks is marked, and no more than that is brought over.
  */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';
 

@@ -1,5 +1,5 @@
 /** In which order a node of a recording acted on what it got. */
-import { ConnectionState } from '../../../src/control/contract/states';
+import { ConnectionState } from '../../../src/contract/states';
 import { type RecordedEvent } from './recorded-events';
 
 /** Milliseconds within which a command and what another node says count as simultaneous. */

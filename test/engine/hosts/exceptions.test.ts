@@ -1,6 +1,6 @@
 /** With the daemon's settings, an exception stops the resource in which it was thrown, and no other. */
-import { isSuccess } from '../../../src/control/contract/codes';
-import { ConnectionState } from '../../../src/control/contract/states';
+import { isSuccess } from '../../../src/contract/codes';
+import { ConnectionState } from '../../../src/contract/states';
 import { type TestHost, twoInSync } from './two-hosts';
 
 const defect = (): never => {

@@ -1,9 +1,9 @@
 /** Requests as the daemon passes them on: the range check first, then the engine, which throws here at any defect. */
 import * as fc from 'fast-check';
-import { ErrorCode } from '../../../src/control/contract/codes';
-import { rangeRefusal } from '../../../src/control/contract/request-ranges';
-import { type ControlRequest } from '../../../src/control/contract/requests';
-import { clientMessageSchema } from '../../../src/control/contract/schemas';
+import { ErrorCode } from '../../../src/contract/codes';
+import { rangeRefusal } from '../../../src/contract/request-ranges';
+import { type ControlRequest } from '../../../src/contract/requests';
+import { clientMessageSchema } from '../../../src/contract/schemas';
 import { allOptions } from '../../../src/options/catalogue';
 import { twoInSync } from './two-hosts';
 

@@ -1,7 +1,7 @@
 // Differences from the kernel module that are tested here:
 // - A participant can no longer commit a connect (`FATAL: Local commit of prepared`). udrbd: both reconnect. Kernel
 //   module: the other side stays Connected.
-import { ConnectionState } from '../../../src/control/contract/states';
+import { ConnectionState } from '../../../src/contract/states';
 import { peerOf } from './inside';
 import { twoInSync } from './two-hosts';
 

@@ -1,5 +1,5 @@
 /** A Secondary's disk fails between a write and its flush. The link is fine, so it stays: a lost one would have the host fenced. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 import { outOfSyncBits } from '../../../src/engine/model/meta-data';

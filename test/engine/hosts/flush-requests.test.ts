@@ -1,5 +1,5 @@
 /** The flush before the end of a resync (wire-protocol.md 10.7). */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { type Packet } from '../../../src/wire/packets';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, threeInSync } from './two-hosts';

@@ -7,7 +7,7 @@
 //   writes on stable storage. Under protocol A or B one peer is enough, and is waited for only if no other node has an
 //   UpToDate disk. Kernel module: completes when one disk has flushed; on a diskless Primary, as soon as a peer is
 //   UpToDate.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';

@@ -1,7 +1,7 @@
 // Differences from the kernel module that are tested here:
 // - `primary --force` among connected Outdated disks. udrbd: both sides compare. Kernel module: only the new Primary
 //   compares UUIDs.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { sameUuid } from '../../../src/engine/model/lineage';
 import { decideAlone, peerOf } from './inside';
 import { twoInSync } from './two-hosts';

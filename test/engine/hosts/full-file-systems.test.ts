@@ -1,5 +1,5 @@
 // A write to a thin disk waits while its file system is full. Only a Primary gives up its disk, for a peer that takes writes.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { DISK, type TestHost } from './two-hosts';
 

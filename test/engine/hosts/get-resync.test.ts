@@ -1,5 +1,5 @@
 /** A disk that was doubted because of a diskless Primary (engine.md 2.3 S22, 5.12), and one that was left behind (4.6). */
-import { DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { changeState } from '../../../src/engine/state/transaction';
 import { editConnect } from '../../../src/engine/twopc/remote-edit';
 import { superblockOf } from '../../../src/engine/model/meta-data';

@@ -1,4 +1,4 @@
-import { type Resize } from '../../../src/control/contract/requests';
+import { type Resize } from '../../../src/contract/requests';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { followLastKnownSize, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';

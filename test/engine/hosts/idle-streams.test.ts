@@ -1,5 +1,5 @@
 /** Connections from the peer's address that are not the peer's (wire-protocol.md 4.2). */
-import { ConnectionState } from '../../../src/control/contract/states';
+import { ConnectionState } from '../../../src/contract/states';
 import { type ByteStream, type StreamReceiver } from '../../../src/engine/ports';
 import { type TestHost, twoHosts } from './two-hosts';
 

@@ -1,5 +1,5 @@
 /** A link breaks in the middle of a change, under a writer. DRBD 9.3.4 and 9.3.5 fixed hangs and lost writes at such moments. */
-import { type ControlRequest } from '../../../src/control/contract/requests';
+import { type ControlRequest } from '../../../src/contract/requests';
 import { sample } from '../../depth';
 import { DISK, grow, resizeTo, sizeOf } from './grown-disks';
 import { QuorumCluster } from './quorum-cluster';

@@ -1,6 +1,6 @@
 /** Disk errors, power cuts and other commands at the steps of a resize. */
-import { type ControlRequest } from '../../../src/control/contract/requests';
-import { DiskState } from '../../../src/control/contract/states';
+import { type ControlRequest } from '../../../src/contract/requests';
+import { DiskState } from '../../../src/contract/states';
 import { applyActivityLog, followLastKnownSize, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { SimulatedDisk } from '../../../src/simulation/world/simulated-disk';
 import { contentsOf, DISK, grow, MIB, placeOf, resizeTo, sizeOf, SMALL } from './grown-disks';

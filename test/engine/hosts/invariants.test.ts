@@ -1,4 +1,4 @@
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { decideAlone, peerOf } from './inside';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';

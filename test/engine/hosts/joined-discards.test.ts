@@ -1,5 +1,5 @@
 /** Zeros of a thin resync are discarded together with their neighbours, and nobody waits long for that. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { twoInSync } from './two-hosts';
 
 const KIB = 1024;

@@ -5,7 +5,7 @@
 //   data (flag 0x10000000, with a number for the generation) and sent in P_UUIDS110 (flag 0x100000000). The kernel
 //   module uses neither; not tried with a kernel among three nodes. Kernel module: earlier history decides, or nothing
 //   does.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';

@@ -3,7 +3,7 @@
 //   no UUID would show that the peer lacks it. Kernel module: not sent to the peer.
 // - With fencing, a node starts beside a Primary with the same current UUID while a third node is absent. udrbd:
 //   UpToDate. Kernel module: Consistent, and receives no writes.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { setLink } from './clients';
 import { peerOf } from './inside';
 import { threeInSync, twoInSync } from './two-hosts';

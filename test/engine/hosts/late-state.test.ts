@@ -5,7 +5,7 @@
 // Differences from the kernel module that are tested here:
 // - A source in WFBitMapS or SyncSource receives the state of a crashed Primary in WFBitMapT. udrbd: ignored, because
 //   that resync has started. Kernel module: UUIDs are compared again.
-import { ConnectionState, ReplicationState } from '../../../src/control/contract/states';
+import { ConnectionState, ReplicationState } from '../../../src/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { type PeerDevice } from '../../../src/engine/model/objects';
 import { CONN, DISK, packState, ROLE } from '../../../src/wire/state-word';

@@ -1,5 +1,5 @@
 /** A loop device does not tell of its last close: the host looks when a peer wants to leave. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { marks, threeSecondaries } from './inside';
 import { type Opener } from '../../../src/engine/application-io';
 import { type World } from '../../../src/simulation/world/world';

@@ -3,7 +3,7 @@
 // - A node connects while the Primary detaches or attaches. udrbd: compared as with a diskless Primary; during an
 //   attach the node must retry. Kernel module: its UUID is not compared with the exposed UUID, so an older disk is
 //   wrongly UpToDate.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { twoInSync } from './two-hosts';
 
 const bytes = new Uint8Array(4096).fill(5);

@@ -6,7 +6,7 @@
 //   seconds, requests the blocks that either side has out of sync. Kernel module: waits until some node connects.
 // - A disk stays Outdated or Consistent beside a stable UpToDate peer with newer data. udrbd: after ten seconds, both
 //   compare UUIDs again. Kernel module: waits until some node connects.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { decideAlone, mark, marks, threeSecondaries } from './inside';
 import { threeInSync } from './two-hosts';
 

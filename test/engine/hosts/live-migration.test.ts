@@ -5,7 +5,7 @@
 // - Two Primaries lose only the link between them, and both keep quorum. udrbd: the one with the higher node id loses
 //   quorum until both have connected again or it is demoted; not with `fencing resource-and-stonith`. Kernel module:
 //   both go on, and each reads old data.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 

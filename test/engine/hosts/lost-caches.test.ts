@@ -1,5 +1,5 @@
 /** A flush or a FUA write succeeds only for data on stable storage, whichever caches were lost before it. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { createMetadata } from '../../../src/simulation/metadata-tool';
 import { type Pending, QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';

@@ -1,5 +1,5 @@
 /** A Secondary marks for others what it got from a Primary that is gone, before it syncs anybody (engine.md 6.1 step 8). */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type TestHost, threeInSync } from './two-hosts';
 
 const block = new Uint8Array(4096).fill(7);

@@ -1,6 +1,6 @@
 /** The stored membership must never keep an operator from the documented ways out, nor outlive its resource. */
-import { isByConfiguration, newestSet } from '../../../src/control/contract/membership';
-import { DiskState } from '../../../src/control/contract/states';
+import { isByConfiguration, newestSet } from '../../../src/contract/membership';
+import { DiskState } from '../../../src/contract/states';
 import { nodesIn } from '../../../src/engine/node-mask';
 import { createMetadata } from '../../../src/simulation/metadata-tool';
 import { placeOf } from './grown-disks';

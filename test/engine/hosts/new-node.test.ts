@@ -1,5 +1,5 @@
 /** A node with a fresh disk joins two that are in sync. It needs one full sync, and no connection is dropped for it. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { receiveState } from '../../../src/engine/connection/receive-state';
 import { superblockOf } from '../../../src/engine/model/meta-data';
 import { type World } from '../../../src/simulation/world/world';

@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - An Inconsistent or Outdated node sees two UpToDate peers, and one has newer data than the other. udrbd: the older
 //   one counts as Outdated, for reads and for quorum.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { raiseDisk } from '../../../src/engine/state/raise-disk';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { setLink } from './clients';

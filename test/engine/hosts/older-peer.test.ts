@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - A node that has detached sees a peer resynced to an older UUID. udrbd: does not treat the peer as UpToDate. Kernel
 //   module: treats the peer as UpToDate, and may be promoted on its data.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { staysOlder } from '../../../src/engine/handshake/diskless';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';

@@ -1,5 +1,5 @@
 /** A host without a disk sees two disks that do not see each other, one of which is a generation behind (engine.md 5.12). */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { expectClient, upClient } from './clients';
 import { TestHost, twoInSync } from './two-hosts';
 

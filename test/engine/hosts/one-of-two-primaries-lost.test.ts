@@ -1,5 +1,5 @@
 /** One of two Primaries is lost for good. The remaining disks compare how far they got in its writes, whichever of them notices first. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { hasReconcileHold } from '../../../src/engine/facts/data-trust';
 import { QuorumCluster } from './quorum-cluster';
 import { allInSync, type TestHost } from './two-hosts';

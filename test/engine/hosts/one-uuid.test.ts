@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - A diskless Primary creates a new UUID while a node is a sync target. udrbd: the target adopts it at the end of the
 //   resync. Kernel module: the target ignores it, and its old UUID later causes a split brain with the other nodes.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { applyActivityLog, readSuperblock } from '../../../src/simulation/metadata-tool';
 import { World } from '../../../src/simulation/world/world';
 import { placeOf } from './grown-disks';

@@ -2,7 +2,7 @@
 // - The device is opened for writing while `secondary` is being agreed with the peers. udrbd: the open waits for the
 //   demotion, then promotes again. Kernel module: the open succeeds; the demotion fails locally, but the peers believe
 //   it happened.
-import { Role } from '../../../src/control/contract/states';
+import { Role } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';

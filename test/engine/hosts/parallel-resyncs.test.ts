@@ -1,5 +1,5 @@
 /** max_parallel_resyncs: devices of a host take turns. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { limitResyncs } from '../../../src/engine/data/resync/parallel-resyncs';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';

@@ -1,5 +1,5 @@
 /** A peer that is meant to have no disk: leaving it, its vote as a tiebreaker, and becoming one with a disk. */
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { applyActivityLog, createMetadata } from '../../../src/simulation/metadata-tool';
 import { contentsOf, grow, MIB, pattern, placeOf, sizeOf } from './grown-disks';

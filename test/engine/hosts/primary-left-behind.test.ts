@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - A node holds a Primary's only good data, and is first to notice that the connection is lost. udrbd: stays UpToDate.
 //   Kernel module: becomes Outdated.
-import { DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { setLink } from './clients';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
 

@@ -1,4 +1,4 @@
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 
 test('a client is promoted on a disk that an Outdated voter has deleted', () => {

@@ -1,6 +1,6 @@
 /** A reader on one host keeps the others from becoming Primary, but is given auto-promote-timeout to close. */
-import { StateCode } from '../../../src/control/contract/codes';
-import { Role } from '../../../src/control/contract/states';
+import { StateCode } from '../../../src/contract/codes';
+import { Role } from '../../../src/contract/states';
 import { peerOf, threeSecondaries } from './inside';
 
 test('a promotion waits for a reader on another host that is about to close', () => {

@@ -1,5 +1,5 @@
 /** A promotion has the peer fenced that it cannot ask, if the policy demands it (engine.md 8.1, 13.2). */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type TestHost, twoInSync } from './two-hosts';
 
 function separated(seed: number, exitCode: number): { a: TestHost; b: TestHost } {

@@ -2,8 +2,8 @@
 // Differences from the kernel module that are tested here:
 // - `primary` without UpToDate data while a peer has replied but is not yet Connected, as just after `up`. udrbd: waits
 //   for that connection, at most `auto-promote-timeout` and `ping-timeout`. Kernel module: refused (-2).
-import { StateCode } from '../../../src/control/contract/codes';
-import { Role } from '../../../src/control/contract/states';
+import { StateCode } from '../../../src/contract/codes';
+import { Role } from '../../../src/contract/states';
 import { expectClient, upClient } from './clients';
 import { peerOf } from './inside';
 import { twoHosts } from './two-hosts';

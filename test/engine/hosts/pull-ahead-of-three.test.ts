@@ -3,7 +3,7 @@
 // - P_PEER_ACK arrives after a resync has written to this disk, as under pull-ahead with a slow third node. udrbd: the
 //   bits stay, because the blocks may hold newer data by now. Kernel module: the bits of that write are cleared for the
 //   nodes that have it.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { decideAlone, peerOf } from './inside';
 import { type TestHost, threeInSync } from './two-hosts';
 

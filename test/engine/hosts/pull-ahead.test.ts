@@ -1,5 +1,5 @@
 /** on-congestion: a writer is not held back by a slow link, and the peer catches up afterwards. */
-import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { createMetadata, diskSizeFor } from '../../../src/simulation/metadata-tool';

@@ -1,5 +1,5 @@
 /** Disks and diskless clients with the options that LINSTOR sets, and what can happen to them. */
-import { ConnectionState, DiskState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, Role } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { World } from '../../../src/simulation/world/world';
 import { expectClient, setLink } from './clients';

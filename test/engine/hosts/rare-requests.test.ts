@@ -1,5 +1,5 @@
 /** Situations that DRBD 9.3.5's list of fixes names. */
-import { DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { World } from '../../../src/simulation/world/world';
 import { DISK } from './grown-disks';
 import { startAll, TestHost, twoHosts, twoInSync, upAll } from './two-hosts';

@@ -1,5 +1,5 @@
 /** The commands of recorded runs, as requests and writes. */
-import { type ControlRequest } from '../../../src/control/contract/requests';
+import { type ControlRequest } from '../../../src/contract/requests';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 
 type Option = string | number | boolean;

@@ -5,13 +5,13 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { type ControlRequest } from '../../../src/control/contract/requests';
+import { type ControlRequest } from '../../../src/contract/requests';
 import {
   ConnectionState,
   DiskState,
   ReplicationState,
   replicationStateName,
-} from '../../../src/control/contract/states';
+} from '../../../src/contract/states';
 import { type Device, type PeerDevice } from '../../../src/engine/model/objects';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';

@@ -1,6 +1,6 @@
 /** A `secondary` that is refused changes nothing, not even what the last close will do. */
-import { StateCode } from '../../../src/control/contract/codes';
-import { Role } from '../../../src/control/contract/states';
+import { StateCode } from '../../../src/contract/codes';
+import { Role } from '../../../src/contract/states';
 import { twoInSync } from './two-hosts';
 
 test.each([

@@ -1,5 +1,5 @@
 /** While the Primary is cut off, a peer that has made a write durable is resynced from one that lacks it. All keep the same current UUID. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { setLink } from './clients';
 import { type Pending, QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';

@@ -1,4 +1,4 @@
-import { type Resize } from '../../../src/control/contract/requests';
+import { type Resize } from '../../../src/contract/requests';
 import { DATA_SECTORS, type TestHost, twoHosts, upAll, waitInSync } from './two-hosts';
 import { type World } from '../../../src/simulation/world/world';
 

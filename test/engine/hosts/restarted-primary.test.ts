@@ -1,5 +1,5 @@
 /** The stream of writes of a host that was restarted begins anew (wire-protocol.md 12). */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { placeOf } from './grown-disks';
 import { threeInSync } from './two-hosts';

@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - A peer whose link to us is cut acknowledges writes under a later UUID, and is then set back to a snapshot. udrbd:
 //   the same: these writes move the basis. Kernel module: full sync.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { DISK, placeOf } from './grown-disks';
 import { QuorumCluster } from './quorum-cluster';

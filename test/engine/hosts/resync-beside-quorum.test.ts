@@ -4,7 +4,7 @@
 //   dropped out. udrbd: it commits, as the others do, and has no quorum until a disk is back.
 // - A Secondary has out-of-sync bits for the Primary and for a third node, all with the same current UUID. udrbd: the
 //   resync from the Primary comes first, so that only one disk drops out at a time. Kernel module: no resync.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { promisedLayouts } from '../../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';

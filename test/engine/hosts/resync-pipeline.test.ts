@@ -1,5 +1,5 @@
 /** A resync without a limit does not pause: whatever its plan wants, something is on its way or being written. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { twoInSync } from './two-hosts';
 import { targetRunOf } from '../../../src/engine/model/resync-run';
 

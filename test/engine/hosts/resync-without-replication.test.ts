@@ -1,5 +1,5 @@
 /** A block that is rewritten all the time during a resync need not cross the link each time. */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { peerOf } from './inside';
 import { twoInSync } from './two-hosts';
 

@@ -8,7 +8,7 @@
 // - A node returns to a Primary that went on without it, under `quorum-minimum-redundancy majority` or `all`. udrbd: it
 //   rises when that disk is UpToDate, so I/O goes on during the resync. Kernel module: the number of copies needed
 //   rises at once.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { Errno } from '../../../src/engine/ports';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';

@@ -1,5 +1,5 @@
 /** A disk that is restored from a snapshot must not pass for current. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { encodeSuperblock09 } from '../../../src/metadata/superblock-09';
 import {
   applyActivityLog,

@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - A node is asked to compare UUIDs (RESYNC) after becoming the sync target of a third node. udrbd: uses the UUIDs
 //   that it last announced. Kernel module: uses its source's UUIDs, which the peer may not know.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { placeOf } from './grown-disks';

@@ -4,7 +4,7 @@
 //   the chosen source ends its resync. Kernel module: the chosen source stays SyncSource.
 // - The target lacks nothing, and the source still runs before-resync-source. udrbd: the target waits for the source.
 //   Kernel module: the target is UpToDate at once, and misses writes until the source starts.
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { threeInSync, twoInSync } from './two-hosts';
 
 const BLOCK = new Uint8Array(4096).fill(7);

@@ -1,5 +1,5 @@
 /** A disk that is too small for the device meets a diskless Primary, which has no disk of its own to compare it with. */
-import { ConnectionState, DiskState } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState } from '../../../src/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { World } from '../../../src/simulation/world/world';
 import { expectClient, upClient } from './clients';

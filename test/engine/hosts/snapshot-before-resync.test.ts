@@ -1,5 +1,5 @@
 /** An Outdated disk holds a state that once existed, until before-resync-target has ended and Inconsistent is stored. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { DeviceFlag } from '../../../src/metadata/superblock-flags';
 import { peerOf } from './inside';
 import { twoInSync, waitInSync } from './two-hosts';

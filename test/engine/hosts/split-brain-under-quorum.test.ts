@@ -1,5 +1,5 @@
 /** An operator has forced an isolated node, so that both sides have flushed writes. Only the operator may give up either. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 

@@ -3,7 +3,7 @@
 //   phase commit before the new current UUID, and for one after it. Kernel module: writes go on at once.
 // - A peer's failed disk costs the Primary its quorum or its last access to data. udrbd: the Primary accepts the report
 //   and stays connected.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 
 /** Three disks, of which charlie is away, and the diskless Primary delta. */

@@ -1,7 +1,7 @@
 /** A command that exits with 0 has done its work, and a power cut right afterwards does not undo it. */
-import { ErrorCode, isSuccess, StateCode } from '../../../src/control/contract/codes';
-import { type ControlReply, type ControlRequest } from '../../../src/control/contract/requests';
-import { DiskState } from '../../../src/control/contract/states';
+import { ErrorCode, isSuccess, StateCode } from '../../../src/contract/codes';
+import { type ControlReply, type ControlRequest } from '../../../src/contract/requests';
+import { DiskState } from '../../../src/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';

@@ -1,5 +1,5 @@
 /** A generation counts for others once it is on the disk of the Primary that begins it (engine.md 4.4, stricter). */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { DISK, placeOf } from './grown-disks';

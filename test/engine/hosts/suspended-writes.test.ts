@@ -5,7 +5,7 @@
 // Differences from the kernel module that are tested here:
 // - Graceful detach while I/O is suspended, and the demotion after the last close. udrbd: after the writes in flight
 //   are durable on the connected peers. Kernel module: at once.
-import { DiskState, Role } from '../../../src/control/contract/states';
+import { DiskState, Role } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { type World } from '../../../src/simulation/world/world';

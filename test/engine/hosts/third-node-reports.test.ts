@@ -13,7 +13,7 @@
 //   stay. Kernel module: the bits for the third node are cleared.
 // - P_PEERS_IN_SYNC reports a target as in sync with us, but the target took our block just before we received a newer
 //   one. udrbd: the bit stays. Kernel module: clears the bit.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { peersInSync } from '../../../src/engine/out-of-sync/peers-in-sync';
 import { nodeBit } from '../../../src/engine/node-mask';
 import { setBitmapUuid } from '../../../src/engine/uuid/stored-uuids';

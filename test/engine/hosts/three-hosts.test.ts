@@ -1,4 +1,4 @@
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { World } from '../../../src/simulation/world/world';
 import { startAll, TestHost, waitInSync } from './two-hosts';
 

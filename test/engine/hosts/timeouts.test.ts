@@ -1,6 +1,6 @@
 /** Peers and disks that stop answering (engine.md 6.3, 10.12). */
-import { ErrorCode } from '../../../src/control/contract/codes';
-import { ConnectionState, DiskState } from '../../../src/control/contract/states';
+import { ErrorCode } from '../../../src/contract/codes';
+import { ConnectionState, DiskState } from '../../../src/contract/states';
 import { parseHistory } from '../../../src/simulation/history/parse-history';
 import { playHistory } from '../../../src/simulation/history/play-history';
 import { type TestHost, twoInSync } from './two-hosts';

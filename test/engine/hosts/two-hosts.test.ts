@@ -1,4 +1,4 @@
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type TestHost, twoHosts, twoInSync, waitInSync } from './two-hosts';
 
 function filled(length: number, value: number): Uint8Array {

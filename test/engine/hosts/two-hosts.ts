@@ -1,7 +1,7 @@
 /** Two (or more) whole engines in a simulated world, driven by control requests as drbdadm sends them. */
-import { type ControlReply, type ControlRequest } from '../../../src/control/contract/requests';
-import { type ControlEvent } from '../../../src/control/contract/events';
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { type ControlReply, type ControlRequest } from '../../../src/contract/requests';
+import { type ControlEvent } from '../../../src/contract/events';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { handleRequest } from '../../../src/engine/admin/handle-request';
 import { createHost } from '../../../src/engine/create-host';
 import { type ExportedDevice, type Opener } from '../../../src/engine/application-io';

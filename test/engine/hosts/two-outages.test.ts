@@ -2,7 +2,7 @@
 // Differences from the kernel module that are tested here:
 // - The target's current UUID is only in the source's history, and the source's bitmap UUID is one that the target had
 //   earlier. udrbd: resync by bitmap. Kernel module: full sync.
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { QuorumCluster } from './quorum-cluster';
 import { type TestHost } from './two-hosts';
 

@@ -1,6 +1,6 @@
 /** A verify that ends because a disk is detached: answers on their way are no error (engine.md 12.9, 2.3 S9). */
-import { StateCode } from '../../../src/control/contract/codes';
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { StateCode } from '../../../src/contract/codes';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { INDEX_INTERNAL } from '../../../src/metadata/layout';
 import { applyActivityLog } from '../../../src/simulation/metadata-tool';
 import { peerOf } from './inside';

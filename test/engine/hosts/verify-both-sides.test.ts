@@ -1,5 +1,5 @@
 /** Both sides of a verify log what differs and how it ended (engine.md 12.9), and call the handler. */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { twoInSync } from './two-hosts';
 
 test('the side that only answers knows as much as the side that asks', () => {

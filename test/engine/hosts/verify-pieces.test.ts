@@ -1,5 +1,5 @@
 /** A verify between hosts of ours compares many blocks at a time, and says the same as one that compares each. */
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { UUID_FLAG } from '../../../src/wire/uuids110';
 import { twoInSync } from './two-hosts';
 

@@ -1,4 +1,4 @@
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { twoInSync } from './two-hosts';
 
 test('both sides of a verify tell how far it has come', () => {

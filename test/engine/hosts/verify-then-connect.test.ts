@@ -3,7 +3,7 @@
 // - Connect with equal UUIDs and bits set, for example after a resync whose end was reported too late. udrbd: the
 //   blocks are resynced, from the Primary if there is one; a kernel peer agrees. Kernel module: no resync; the bits are
 //   cleared (seen with 9.3.3).
-import { ReplicationState } from '../../../src/control/contract/states';
+import { ReplicationState } from '../../../src/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, twoInSync } from './two-hosts';
 import { peerDeviceStatistics } from '../../../src/engine/notify/snapshot';

@@ -1,7 +1,7 @@
 /**
  * Quorum counts hosts, not copies of the data (engine.md 3.1, 3.2): as DRBD does it, and as docs/internals/known-issues.md says.
  */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { expectClient, upClient } from './clients';
 import { DISK, placeOf } from './grown-disks';
 import { QuorumCluster } from './quorum-cluster';

@@ -5,7 +5,7 @@
 // Differences from the kernel module that are tested here:
 // - Quorum and all data are lost together, with `on-no-quorum suspend-io` and `on-no-data-accessible io-error` (both
 //   defaults). udrbd: I/O waits: `on-no-quorum` takes precedence. Kernel module: I/O fails.
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { Errno } from '../../../src/engine/ports';
 import { type World } from '../../../src/simulation/world/world';

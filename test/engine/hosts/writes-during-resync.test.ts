@@ -1,5 +1,5 @@
 /** Applications that write where a resync is at work: neither waits for the other in a circle. */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { type TestHost, twoInSync } from './two-hosts';
 

@@ -2,7 +2,7 @@
  * A write counts as done as long as a disk is there that took it. One that had not completed before all of those were lost is
  * written again where there is a disk.
  */
-import { DiskState } from '../../../src/control/contract/states';
+import { DiskState } from '../../../src/contract/states';
 import { type World } from '../../../src/simulation/world/world';
 import { type TestHost, threeInSync, twoInSync } from './two-hosts';
 

@@ -1,5 +1,5 @@
 /** A reload fails no request anywhere; after a crash I/O goes on unless another node may have written. */
-import { DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { dueResyncs } from '../../../src/engine/reconcile/due-resyncs';
 import { type TestHost } from '../hosts/two-hosts';
 import { type Restart, RestartingCluster } from './restarting-cluster';

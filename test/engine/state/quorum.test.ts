@@ -7,8 +7,8 @@ import {
   type QuorumNode,
   surelyKeepsQuorum,
   tallyAfterLeaving,
-} from '../../../src/control/contract/quorum';
-import { DiskState } from '../../../src/control/contract/states';
+} from '../../../src/contract/quorum';
+import { DiskState } from '../../../src/contract/states';
 import { decideQuorum, type QuorumInput, type QuorumPeer } from '../../../src/engine/facts/quorum';
 
 const peer = (given: Partial<QuorumPeer>): QuorumPeer => ({

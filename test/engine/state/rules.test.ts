@@ -1,5 +1,5 @@
-import { StateCode } from '../../../src/control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { StateCode } from '../../../src/contract/codes';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { type Device, type PeerDevice, type Resource } from '../../../src/engine/model/objects';
 import { type ChangeOptions } from '../../../src/engine/model/change-options';
 import { changeState } from '../../../src/engine/state/transaction';

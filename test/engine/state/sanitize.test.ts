@@ -12,7 +12,7 @@
 // - One of several peers refuses an attached disk (split brain, or it would overwrite a Primary), and none resyncs it.
 //   udrbd: the disk is detached again, code 150. Kernel module: the disk is attached; the refusing peer waits for a
 //   bitmap forever.
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { type Resource } from '../../../src/engine/model/objects';
 import { changeState } from '../../../src/engine/state/transaction';
 import { PeerFlag } from '../../../src/metadata/superblock-flags';

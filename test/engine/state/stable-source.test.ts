@@ -1,4 +1,4 @@
-import { ConnectionState, DiskState, ReplicationState } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../../src/contract/states';
 import { hasStableSource } from '../../../src/engine/facts/stable-source';
 import { committedDevice } from '../../../src/engine/model/state-change';
 import { UUID_FLAG } from '../../../src/wire/uuids110';

@@ -16,11 +16,7 @@ import { logPrefix } from '../../../src/engine/model/object-log';
 import { type PeerUuids } from '../../../src/engine/model/peer-uuids';
 import { freshSuperblock09 } from '../../../src/metadata/superblock-09';
 import { PeerFlag } from '../../../src/metadata/superblock-flags';
-import {
-  type ConnectionState,
-  type DiskState,
-  type ReplicationState,
-} from '../../../src/control/contract/states';
+import { type ConnectionState, type DiskState, type ReplicationState } from '../../../src/contract/states';
 import { DifferingBlocks } from '../../../src/engine/bitmap/differing-blocks';
 import { DeviceBitmap } from '../../../src/engine/bitmap/device-bitmap';
 import { createHost } from '../../../src/engine/create-host';

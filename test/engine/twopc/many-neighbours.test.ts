@@ -4,7 +4,7 @@
 //   reply waits for all downstream replies; in a cycle this deadlocks until `twopc-timeout`.
 // - Many nodes connect at once, and their state changes collide. udrbd: they take turns, the lowest node id first.
 //   Kernel module: each retries after 50 ms.
-import { ConnectionState, ReplicationState } from '../../../src/control/contract/states';
+import { ConnectionState, ReplicationState } from '../../../src/contract/states';
 import { CheckedCluster } from '../../../src/simulation/checker/checked-cluster';
 import { randomSettings } from '../../../src/simulation/random/random-settings';
 import { drbdEngine } from '../../../src/simulation/cluster/drbd-engine';

@@ -1,4 +1,4 @@
-import { ConnectionState } from '../../../src/control/contract/states';
+import { ConnectionState } from '../../../src/contract/states';
 import { changeWord } from '../../../src/engine/model/change-words';
 import { NO_VOLUME } from '../../../src/wire/features';
 import { threeInSync } from '../hosts/two-hosts';

@@ -43,7 +43,7 @@
 //   because they may not see each other. Kernel module: both count for quorum.
 // - A disk becomes Inconsistent between its announcement to a peer and the comparison. udrbd: the handshake is
 //   repeated. Kernel module: compared in its new state; the peer may wait for a bitmap that never comes.
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { prepareBitmap } from '../../../src/engine/handshake/bitmap-effects';
 import { syncHandshake } from '../../../src/engine/handshake/sync-handshake';
 import { nodeBit, NO_NODES } from '../../../src/engine/node-mask';

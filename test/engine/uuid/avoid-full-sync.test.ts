@@ -5,7 +5,7 @@
 //   sync.
 // - Two connected disks compare UUIDs again, and no bitmap UUID fits. udrbd: resync by bitmap: it has covered all
 //   differences since their handshake. Kernel module: full sync.
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { avoidFullSync } from '../../../src/engine/handshake/avoid-full-sync';
 import { makeView } from '../../../src/engine/handshake/handshake-view';
 import { strategyName } from '../../../src/engine/handshake/strategy';

@@ -1,6 +1,6 @@
 /** Identifiers through the life of two recorded kernels (fixture wire-90, runs 01, 03 and 10). */
 import { UUID_FLAG } from '../../../src/wire/uuids110';
-import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/control/contract/states';
+import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { type Device, type Resource } from '../../../src/engine/model/objects';
 import { detectFinishedResyncs } from '../../../src/engine/uuid/detect-finished-resyncs';
 import { superblockOf } from '../../../src/engine/model/meta-data';

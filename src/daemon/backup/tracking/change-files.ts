@@ -4,7 +4,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
-import { stateFolderOf } from '../../../control/channel/last-known-disk';
+import { stateFolderOf } from '../../../host-files/last-known-disk';
 import { addPage, type BlockSet, PAGE_BYTES, PAGE_SPAN } from '../block-set';
 
 /** Lines of JSON: the progress, in a sector of its own, and the checkpoints. The pages follow. */

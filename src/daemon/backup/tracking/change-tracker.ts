@@ -4,7 +4,7 @@
  * (write-intent.ts). Where that cannot be kept up, tracking ends, and the next backup is a full one.
  */
 import { randomBytes } from 'node:crypto';
-import { errorText } from '../../../control/program/system-error';
+import { errorText } from '../../../program/system-error';
 import { type DiskWaiter, Errno, type Log, type TimerHandle } from '../../../engine/ports';
 import { type ChangeMarker } from '../../../metadata/change-marker';
 import { type InputQueue } from '../../network/input-queue';

@@ -1,5 +1,5 @@
 /** The congested side of pull-ahead, from entering Ahead until it becomes SyncSource (engine.md 10.9, wire-protocol.md 8.7). */
-import { ReplicationState, Role } from '../../../control/contract/states';
+import { ReplicationState, Role } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isSyncSource, peerSays, resyncSuspended } from '../../facts/derived';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';

@@ -1,5 +1,5 @@
 /** The other side of pull-ahead: from Behind to SyncTarget (engine.md 10.9). */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { syncMetadata } from '../../model/meta-data';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type PeerDevice } from '../../model/objects';

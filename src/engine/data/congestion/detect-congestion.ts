@@ -1,6 +1,6 @@
 /** on-congestion: when a link cannot keep up with the writer, the node goes Ahead or disconnects (engine.md 10.9). */
-import { StateCode } from '../../../control/contract/codes';
-import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
+import { StateCode } from '../../../contract/codes';
+import { ConnectionState, DiskState, ReplicationState } from '../../../contract/states';
 import { actsAsEstablished, isConnected, isSyncSource, shouldReplicate } from '../../facts/derived';
 import { isQueueFull } from '../../facts/may-write';
 import { outOfSyncBits } from '../../model/meta-data';

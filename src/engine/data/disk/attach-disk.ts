@@ -1,7 +1,7 @@
 /** Between a device and its disk: opening for an attach, and the way to Diskless (engine.md 9.1, 9.2). */
-import { ErrorCode } from '../../../control/contract/codes';
-import { type Attach } from '../../../control/contract/requests';
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { ErrorCode } from '../../../contract/codes';
+import { type Attach } from '../../../contract/requests';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { DeviceFlag } from '../../../metadata/superblock-flags';
 import { type BackingDevice, type BackingOwner } from '../../disk/backing-device';
 import { type Done, unlessFailed } from '../../disk/disk-batch';

@@ -1,6 +1,6 @@
 /** What an error of the local disk does (engine.md 9.3). */
-import { type DeviceRefusal } from '../../../control/contract/refusals';
-import { DiskState, Role } from '../../../control/contract/states';
+import { type DeviceRefusal } from '../../../contract/refusals';
+import { DiskState, Role } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';
 import { type Patience } from '../../disk/disk-watch';

@@ -1,5 +1,5 @@
 /** Whether an opened disk is this volume's own. Devices can swap their names at a boot (docs/disks.md). */
-import { ErrorCode } from '../../../control/contract/codes';
+import { ErrorCode } from '../../../contract/codes';
 import { isSameLabel, labelFor } from '../../../metadata/disk-label';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type AttachFailure } from '../../disk/open-backing';

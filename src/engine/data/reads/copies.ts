@@ -2,7 +2,7 @@
  * Reads each disk's copy of a range, for the repair of read errors and for the scrub. Nothing is locked: a `RangeWatch` tells afterwards
  * where the copies should have been equal.
  */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { currentUuidOf } from '../../facts/data-trust';
 import { actsAsEstablished, isSyncSource } from '../../facts/derived';

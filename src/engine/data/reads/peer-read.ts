@@ -3,7 +3,7 @@
  * write that preceded it in the peer's stream: it waits for overlapping writes (under protocol A the peer's application has already seen
  * them complete), and for the dagtag that the request names.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { LIMIT } from '../../../wire/features';
 import { type BackingDevice } from '../../disk/backing-device';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';

@@ -3,7 +3,7 @@
  * has becomes a bad block (bitmap/bad-blocks.ts). The policy on-io-error (engine.md 9.3) applies only to a disk that keeps failing while
  * another one has the data, or beside a kernel module, which applies it at once.
  */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected, isSyncSource } from '../../facts/derived';
 import { writableBacking } from '../../facts/may-write';

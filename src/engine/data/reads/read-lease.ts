@@ -6,9 +6,9 @@
  *
  * The lease has to cover the moment at which the read began, not its end. A ping that was sent later always does, however slow the link.
  */
-import { type Voters } from '../../../control/contract/membership';
-import { votesNeeded } from '../../../control/contract/quorum';
-import { ReplicationState, Role } from '../../../control/contract/states';
+import { type Voters } from '../../../contract/membership';
+import { votesNeeded } from '../../../contract/quorum';
+import { ReplicationState, Role } from '../../../contract/states';
 import { isFailure } from '../../facts/derived';
 import { type Device, ownNode, type PeerDevice, type Resource } from '../../model/objects';
 import { whenStateChanges } from '../../model/waiters';

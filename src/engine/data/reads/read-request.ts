@@ -1,5 +1,5 @@
 /** Reads of the application, from the local disk or from a peer (engine.md 10.10). */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isSyncTarget } from '../../facts/derived';
 import { isBlocked } from '../../facts/may-write';

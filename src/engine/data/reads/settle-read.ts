@@ -3,7 +3,7 @@
  * writes that were in flight, and the next read may come from another disk. So under quorum a read first creates a new current UUID that
  * absent disks lack. While connected disks may differ, it compares them and writes the data that it returns to all of them.
  */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { hasPrimaryPeer, peerSays } from '../../facts/derived';
 import { hasOwnData, isOwnDiskAbsent, servesData } from '../../facts/node-data';

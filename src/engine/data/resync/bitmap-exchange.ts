@@ -1,5 +1,5 @@
 /** Sending and receiving a slot of the bitmap before a resync (engine.md 12.1). */
-import { DiskState, ReplicationState, replicationStateName } from '../../../control/contract/states';
+import { DiskState, ReplicationState, replicationStateName } from '../../../contract/states';
 import {
   type BitmapPiece,
   BitmapReceiver,

@@ -1,5 +1,5 @@
 /** What a change of the replication state does to a running resync or verify. */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { isSync, isVerify } from '../../facts/derived';
 import { outOfSyncBits } from '../../model/meta-data';
 import { logLine } from '../../model/object-log';

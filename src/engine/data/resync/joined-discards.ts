@@ -2,7 +2,7 @@
  * Adjacent zero blocks of a thin resync are collected and discarded together (engine.md 12.3): a disk frees only whole chunks, which may be
  * larger than any request. To the rest of the resync this looks like a slow disk: nothing is acknowledged before the discard.
  */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';

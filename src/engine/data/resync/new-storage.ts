@@ -1,5 +1,5 @@
 /** The device has grown: the new storage is resynced from one node to the others (engine.md 9.9). */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../contract/states';
 import { actsAsEstablished } from '../../facts/derived';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';

@@ -1,5 +1,5 @@
 /** max_parallel_resyncs: how many devices of a host sync or verify at a time (engine.md 12.7). */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { isSync, isSyncTarget, isVerify } from '../../facts/derived';
 import { type Device, type HostState, type PeerDevice, type PeerDeviceState } from '../../model/objects';
 import { changeState } from '../../state/transaction';

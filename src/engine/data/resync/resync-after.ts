@@ -1,5 +1,5 @@
 /** resync-after: a device waits until another one has finished its resyncs (engine.md 12.7). */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { type Device } from '../../model/objects';
 import { changeState } from '../../state/transaction';
 import { isToldToPause, reconsiderResyncLimit } from './parallel-resyncs';

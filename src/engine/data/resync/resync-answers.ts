@@ -1,5 +1,5 @@
 /** The sync target's handling of the replies to its requests (engine.md 12.3). */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { DiskBatch } from '../../disk/disk-batch';
 import { AL_EXTENT_SECTORS } from '../../disk/extents';

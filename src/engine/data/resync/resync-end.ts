@@ -1,5 +1,5 @@
 /** The end of a resync (engine.md 12.6). */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { type BackingDevice } from '../../disk/backing-device';
 import { flushBefore } from '../../disk/meta-data-writer';

@@ -1,5 +1,5 @@
 /** What is shown of a running resync or verify (engine.md 12.8). */
-import { type PeerDeviceStatistics } from '../../../control/contract/snapshot';
+import { type PeerDeviceStatistics } from '../../../contract/snapshot';
 import { isSync, isVerify } from '../../facts/derived';
 import { outOfSyncBits } from '../../model/meta-data';
 import { type PeerDevice } from '../../model/objects';

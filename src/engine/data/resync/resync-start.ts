@@ -1,5 +1,5 @@
 /** From the bitmap exchange into SyncSource or SyncTarget, and what entering does (engine.md 12.1, 12.2). */
-import { ConnectionState, ReplicationState, replicationStateName } from '../../../control/contract/states';
+import { ConnectionState, ReplicationState, replicationStateName } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isSyncTarget, peerSays } from '../../facts/derived';
 import { relationTo, sameUuid } from '../../model/lineage';

@@ -1,5 +1,5 @@
 /** The target of a resync asks for what it lacks, block by block (engine.md 12.3). */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { FEATURE, maxBioSize } from '../../../wire/features';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isZero } from '../../disk/keep-holes';

@@ -2,7 +2,7 @@
  * Prefers the sync source with far fewer out-of-sync bits. A node that got a full sync while we were away has all bits set for us, but its
  * source still has an exact bitmap. We resync from that source first, which makes the full sync needless.
  */
-import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../../contract/states';
 import { isSyncTarget } from '../../facts/derived';
 import { differingBlocks } from '../../facts/verify-choice';
 import { outOfSyncBits } from '../../model/meta-data';

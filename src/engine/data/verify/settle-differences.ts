@@ -1,5 +1,5 @@
 /** A resync clears a verify's findings in the blocks that it covers. */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { isSyncTarget } from '../../facts/derived';
 import { type PeerDevice } from '../../model/objects';
 import { backingWithSlot } from '../../out-of-sync/bitmap-slot';

@@ -1,5 +1,5 @@
 /** The online verify with a peer: a source's run or a target's. */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { logLine } from '../../model/object-log';
 import { type PeerDevice } from '../../model/objects';
 import { verifyRequestsOf } from './verify-requests';

@@ -2,7 +2,7 @@
  * The VerifyS side requests digests and compares them (engine.md 12.9). A kernel module is asked block by block. udrbd peers compare pieces
  * of many blocks, and go block by block only where a piece differs or was written meanwhile.
  */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { OV_RESULT, OV_RESULT_ID } from '../../../wire/packets';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { giveBack, pooledMemory } from '../../disk/buffer-pool';

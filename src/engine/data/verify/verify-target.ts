@@ -1,5 +1,5 @@
 /** The VerifyT side is asked for digests, and is told what the peer has found (engine.md 12.9). */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { isVerify } from '../../facts/derived';
 import { changeState } from '../../state/transaction';
 import { type VerifyResult, VerifyTally } from './verify-tally';

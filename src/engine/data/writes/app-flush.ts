@@ -3,7 +3,7 @@
  * is UpToDate, and on each peer under protocol C that was sent them. If no other node has an UpToDate disk, one peer under
  * protocol A or B is enough, and is waited for. The kernel module waits for one disk only (engine.md 10.3).
  */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { type IoWaiter } from '../../application-io';
 import { type BackingDevice } from '../../disk/backing-device';
 import { isConnected } from '../../facts/derived';

@@ -3,7 +3,7 @@
  * it, peers under protocol C have written it and those under B have received it; those under A are not waited for. Then
  * facts/completion-gate.ts decides.
  */
-import { ReplicationState } from '../../../control/contract/states';
+import { ReplicationState } from '../../../contract/states';
 import { isBlocked, takesRequests, writableBacking } from '../../facts/may-write';
 import { isAbsentAndInSync } from '../../facts/node-data';
 import { type Device, type Resource } from '../../model/objects';

@@ -3,7 +3,7 @@
  * stored that UUID and the writes durably: otherwise a node that returns with the old UUID could win without them.
  * Where lost quorum suspends I/O, these peers must also make up a quorum.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { hasPrimaryPeer, peerSays } from '../../facts/derived';
 import { sameUuid } from '../../model/lineage';

@@ -3,7 +3,7 @@
  * write that a Primary began before the resync, including those that only a third node can report. So it asks the Primaries; each replies,
  * and has its peers reply, once all its earlier writes have left the transfer log.
  */
-import { DiskState, ReplicationState, Role } from '../../../control/contract/states';
+import { DiskState, ReplicationState, Role } from '../../../contract/states';
 import { NO_VOLUME } from '../../../wire/features';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { awaitsFlush, gainsPrimary, isConnected, isSyncTarget, peerSays } from '../../facts/derived';

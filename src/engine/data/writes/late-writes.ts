@@ -2,7 +2,7 @@
  * Writes that reach our disk after their Primary was lost or demoted by force. No barrier need follow them, and the next Primary must not
  * read data that a lost cache would take back. So they end, and let overlapping reads begin, only when they are flushed.
  */
-import { Role } from '../../../control/contract/states';
+import { Role } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';
 import { type PeerDevice } from '../../model/objects';

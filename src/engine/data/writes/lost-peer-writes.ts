@@ -1,5 +1,5 @@
 /** What happens to writes in flight when a peer disconnects, returns, or stays away (engine.md 6.1, 10.6). */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { isConnected } from '../../facts/derived';
 import { ceases } from '../../facts/transitions';
 import { hasUnflushed } from '../../facts/unflushed-writes';

@@ -2,7 +2,7 @@
  * Completed writes that are still in the cache of the Primary's own disk. A disk that fails may drop them, and still
  * accept the next flush when it is attached again.
  */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { UUID_FLAG } from '../../../wire/uuids110';
 import { isDetached, isSetTo } from '../../facts/data-trust';
 import { getsEstablished, hasAccessibleData, peerSays } from '../../facts/derived';

@@ -1,5 +1,5 @@
 /** Handles a peer's acknowledgements of writes and barriers (engine.md 10.4). */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { type Connection, type PeerDevice } from '../../model/objects';
 import { type WriteRequest } from '../../model/write-request';
 import { bitOf } from '../../node-mask';

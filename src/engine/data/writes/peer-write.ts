@@ -2,7 +2,7 @@
  * The receiving side of writes (engine.md 10.7): a write of a peer takes its extents, waits for overlapping work and
  * for the end of the previous epoch, goes to disk, is acknowledged, and is kept until the peer ack.
  */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { DP } from '../../../wire/packets';
 import { type ExtentWaiter } from '../../disk/activity-log';
 import { type AwaitedAck } from '../../bitmap/provisional-bits';

@@ -1,5 +1,5 @@
 /** Epochs on the receiving side: when a barrier may be acknowledged (engine.md 10.7). */
-import { ConnectionState, DiskState } from '../../../control/contract/states';
+import { ConnectionState, DiskState } from '../../../contract/states';
 import { DiskBatch } from '../../disk/disk-batch';
 import { type ReceiveEpoch } from '../../model/io-state';
 import { logLine } from '../../model/object-log';

@@ -1,5 +1,5 @@
 /** Writes, barriers and peer acks as they arrive from a peer, and the end of its connection (engine.md 10.7, 6.1). */
-import { DiskState, Role } from '../../../control/contract/states';
+import { DiskState, Role } from '../../../contract/states';
 import { maxDiscardSize } from '../../../wire/features';
 import { DP } from '../../../wire/packets';
 import {

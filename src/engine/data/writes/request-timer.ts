@@ -1,5 +1,5 @@
 /** Peers that do not answer (ko-count and timeout, engine.md 6.3). One timer per resource, running while there are requests. */
-import { ConnectionState } from '../../../control/contract/states';
+import { ConnectionState } from '../../../contract/states';
 import { isConnected } from '../../facts/derived';
 import { type Connection, type Resource } from '../../model/objects';
 import { peerFault } from '../../model/packet-handler';

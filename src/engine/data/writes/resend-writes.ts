@@ -1,5 +1,5 @@
 /** Resends the writes that were retained while I/O was suspended, when their peer returns without a resync (engine.md 10.6). */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { isDetached, isStale } from '../../facts/data-trust';
 import { actsAsEstablished, getsEstablished } from '../../facts/derived';
 import { hasThirdNode } from '../../facts/equal-uuids';

@@ -1,5 +1,5 @@
 /** Resumes waiting requests after a state change, or when what they waited for has finished (engine.md 10.1, 10.2). */
-import { ConnectionState, DiskState, ReplicationState } from '../../../control/contract/states';
+import { ConnectionState, DiskState, ReplicationState } from '../../../contract/states';
 import { isBitmapExchange, isInResync, isSuspended, isSyncTarget } from '../../facts/derived';
 import { becomes } from '../../facts/transitions';
 import { isBlocked } from '../../facts/may-write';

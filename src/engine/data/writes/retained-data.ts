@@ -6,7 +6,7 @@
  * `io.retained` holds the last completed writes, in order and without a gap. Only its oldest are dropped, and a write is resent with all
  * that follow it. So no resent write can undo a later one.
  */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { giveBack } from '../../disk/buffer-pool';
 import { hasPrimaryPeer } from '../../facts/derived';
 import { awaitsLossOfDisk, isElsewhere } from '../../facts/unflushed-writes';

@@ -2,7 +2,7 @@
  * While I/O is suspended, a Primary retains the writes that a lost peer has not made durable, to resend them when it returns (engine.md
  * 10.6). If they must not be resent or would block a resync, they leave the transfer log early, and restart when I/O resumes.
  */
-import { DiskState } from '../../../control/contract/states';
+import { DiskState } from '../../../contract/states';
 import { actsAsEstablished, isConnected, isSync, isSyncTarget } from '../../facts/derived';
 import { type Connection, type PeerDevice, type Resource } from '../../model/objects';
 import { completionWithheld } from './complete-write';

@@ -1,5 +1,5 @@
 /** A write goes to our disk and to the peers (engine.md 10.3). */
-import { DiskState, ReplicationState } from '../../../control/contract/states';
+import { DiskState, ReplicationState } from '../../../contract/states';
 import { DP } from '../../../wire/packets';
 import { getsWrites, hasDisk, isConnected, isSyncSource } from '../../facts/derived';
 import { IntervalKind } from '../../model/interval-set';

@@ -1,0 +1,63 @@
+/** The timer of `udrbd init --backup`. It runs on each node with a disk, and one of them takes the backup (backup/chain/nightly.ts). */
+import fs from 'node:fs';
+import path from 'node:path';
+import { areBackupsExpected, expectBackups, forgetBackups } from '../../host-files/backup-records';
+import { runDirectoryPath } from '../../host-files/run-directory';
+import { backupTimer } from '../../health/systemd-names';
+import { type Action, actionIf } from './action';
+import { hasUnits, type Joining } from './joining';
+import { ask, enableAndStart, isActive, isEnabled, run } from '../../command/programs';
+import { hasContent, putFile, removeFiles } from './put-file';
+
+const serviceOf = (resource: string): string => backupTimer(resource).replace(/timer$/, 'service');
+const folderFile = (resource: string): string => `/etc/systemd/system/${serviceOf(resource)}.d/folder.conf`;
+
+export const hasBackupUnits = (): boolean =>
+  hasUnits() && ask('systemctl', 'cat', 'drbd-backup@.timer') !== undefined;
+
+/** The backups stay. */
+export function disableBackupTimer(resource: string): void {
+  forgetBackups(runDirectoryPath(process.env), resource);
+  if (!hasUnits()) return;
+  if (isEnabled(backupTimer(resource))) {
+    run('systemctl', 'disable', '--now', backupTimer(resource));
+    run('systemctl', 'stop', serviceOf(resource));
+  }
+  removeFiles(folderFile(resource));
+  const folder = path.dirname(folderFile(resource));
+  if (fs.existsSync(folder) && fs.readdirSync(folder).length === 0) fs.rmdirSync(folder);
+}
+
+/** Also without systemd: the user's own job is then expected to take them. */
+export function backupActions(joining: Joining): Action[] {
+  const { name, backup } = joining.cluster;
+  const directory = runDirectoryPath(process.env);
+  const isWanted = typeof backup === 'string' && joining.me.disk !== undefined;
+  const isExpected = areBackupsExpected(directory, name);
+  return [
+    ...timerActions(joining),
+    ...actionIf(isWanted && !isExpected, 'expect a backup each night', () => expectBackups(directory, name)),
+    ...actionIf(backup === false && isExpected, 'expect no more backups', () =>
+      forgetBackups(directory, name),
+    ),
+  ];
+}
+
+function timerActions({ cluster: { name, backup }, me }: Joining): Action[] {
+  if (backup === undefined || !hasBackupUnits()) return [];
+  const [timer, file] = [backupTimer(name), folderFile(name)];
+  if (backup === false || me.disk === undefined)
+    return actionIf(isEnabled(timer) || fs.existsSync(file), `stop and disable ${timer}`, () =>
+      disableBackupTimer(name),
+    );
+  const text = `[Unit]\nRequiresMountsFor=${backup}\n\n[Service]\nEnvironment=FOLDER=${backup}\n`;
+  return [
+    ...actionIf(!hasContent(file, text), `write ${file}`, () => {
+      putFile(file, text, 0o644);
+      run('systemctl', 'daemon-reload');
+    }),
+    ...actionIf(!isEnabled(timer) || !isActive(timer), `enable and start ${timer}`, () =>
+      enableAndStart(timer),
+    ),
+  ];
+}
