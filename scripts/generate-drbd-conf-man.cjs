@@ -230,7 +230,7 @@ const tail = [
     'that shows the DRBD 9 form: `syncer { }`, `become-primary-on`, `outdate-peer`, `rate` and `after` in `disk { }`, `ignore-on`,',
     '`unplug-watermark`, `max-bio-bvecs`, `use-bmbv`, `discard-node-NAME`, `fencing` in a volume. `drbdadm migrate` rewrites a file.',
   ),
-  '.SH EXAMPLE',
+  '.SH EXAMPLES',
   ...prose(
     'Two hosts with disks, a diskless tiebreaker, two volumes, and two networks between the first two:',
   ),

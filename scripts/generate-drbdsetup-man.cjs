@@ -165,6 +165,17 @@ const tail = [
       'The lock that drbdsetup or drbdmeta holds while it changes that minor; for root in /var/run/drbd. Other commands wait up to a second for it.',
     ],
   ]),
+  '.SH EXAMPLES',
+  `You normally let ${bold('drbdadm')}(8) call drbdsetup; ${bold('drbdadm -d up r0')} prints the calls that start a resource.`,
+  'Call it yourself in scripts, or when there is no configuration file:',
+  ...items([
+    ['drbdsetup status r0 --json', 'Print the state of the resource r0 for a program.'],
+    ['drbdsetup events2 r0', 'Print the state of r0, and then each change as it happens.'],
+    ['drbdsetup show r0', 'Print the configuration with which r0 is running.'],
+    ['drbdsetup wait-sync-resource r0', 'Wait until r0 is connected and its resyncs have ended.'],
+    ['drbdsetup disconnect r0 1', 'Disconnect r0 from the peer with node id 1.'],
+    ['drbdsetup down r0', 'Stop r0, also after its configuration file was deleted.'],
+  ]),
   '.SH SEE ALSO',
   `${bold('drbdadm')}(8), ${bold('drbdmeta')}(8), ${bold('drbd.conf')}(5)`,
 ];
