@@ -144,7 +144,7 @@ export const reportedBitmapUuid = (uuids: PeerUuids | undefined, node: number): 
 function isNeededWithoutDisk(device: Device): boolean {
   const { peerDevices, resource, options } = device;
   if (skippedUuids(device).length > 0 || peerDevices.some(wasLastSeenOnCurrent)) return true;
-  if (peerDevices.some(({ peerNodeId }) => hasNode(device.known.mayBeOnCurrent, peerNodeId))) return true;
+  if ((device.known.mayBeOnCurrent & ~ownNode(resource)) !== 0n) return true;
   const servers = peerDevices.filter(servesData);
   // Until a peer has confirmed the exposed UUID, its report describes the previous one, and it cannot have passed the new one on.
   const isUnconfirmed = device.io.unconfirmedUuid !== undefined && servers.every(hasYetToConfirmUuid);

@@ -8,7 +8,7 @@ import { PeerFlag } from '../../metadata/superblock-flags';
 import { currentUuidOf, isUnknownTo } from '../facts/data-trust';
 import { hasOwnData, isDiskAbsent } from '../facts/node-data';
 import { superblockOf } from '../model/meta-data';
-import { type Device, type PeerDevice, type PeerDeviceState, wantsBitmap } from '../model/objects';
+import { type Device, ownNode, type PeerDevice, type PeerDeviceState, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side, type StateChange } from '../model/state-change';
 import { hasNode, nodesOf, NO_NODES, nodeBit, type NodeMask, nodesWhere } from '../node-mask';
 import { noteBasesLoaded, noteCompared } from '../out-of-sync/bitmap-basis';
@@ -17,7 +17,7 @@ import { setBitmapUuid } from './stored-uuids';
 import { noteUnstoredUuid } from './unstored-uuid';
 import { getsEstablished, getsWrites, isPromotion, isSyncSource, losesPrimary } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
-import { reportsUuid, sameUuid } from '../model/lineage';
+import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
 import { mayHaveEndedResync } from '../facts/absent-disk';
 
 /** Part of every commit. */
@@ -35,6 +35,7 @@ export function noteNodeData(change: StateChange, node: DeviceChange): void {
     noteUnstoredUuid(peer);
     noteCompared(node, peer);
   }
+  if (beginsToWrite(change, node)) device.known.mayBeOnCurrent |= unconfiguredNodes(device);
   if (now.disk === DiskState.UpToDate) device.known.followedUuid = 0n;
   if (old.disk >= DiskState.Inconsistent && now.disk < DiskState.Inconsistent)
     device.known.lostDiskUuid = old.disk === DiskState.UpToDate ? currentUuidOf(device) : 0n;
@@ -83,11 +84,19 @@ function mayShareOurUuid(change: StateChange, node: DeviceChange, peer: PeerDevi
   if (isTarget84 && peer.new.repl !== ReplicationState.Ahead) return mayHaveEndedResync(peer);
   if (takesPart(peer, 'old') || losesPrimary(peer.link)) return true;
   const hasThirdNode = node.peers.length > 1 || !wantsBitmap(peer.peerDevice);
-  return (
-    change.new.role === Role.Primary &&
-    hasThirdNode &&
-    (isPromotion(change) || node.peers.some(getsEstablished))
-  );
+  return hasThirdNode && beginsToWrite(change, node);
+}
+
+/** This node becomes Primary, or a peer of this Primary begins to get its writes. */
+const beginsToWrite = (change: StateChange, node: DeviceChange): boolean =>
+  change.new.role === Role.Primary && (isPromotion(change) || node.peers.some(getsEstablished));
+
+/** Nodes that exist by our meta-data or a peer's, but are no peers here: after `del-peer`, or before our `adjust`. Our peers may resync them. */
+function unconfiguredNodes(device: Device): NodeMask {
+  const { backing, peerDevices, resource } = device;
+  let nodes = backing === undefined ? NO_NODES : nodesWhere(superblockOf(device).peers, isAnnounced);
+  for (const { uuids } of peerDevices) nodes |= uuids?.knownNodes ?? NO_NODES;
+  return nodes & ~nodesOf(peerDevices) & ~ownNode(resource);
 }
 
 /** A peer that was connected when the disk was last in use may have finished a resync that the meta-data do not record. */

@@ -199,3 +199,12 @@ describe('of three disks one is lost, and another cannot store its vote', () => 
     expect(findingOn('three-disks', ...steps)).toBeUndefined();
   });
 });
+
+test('a Primary makes a new UUID for a node that it has deleted as a peer, and that a third node has resynced since', () => {
+  const steps = [
+    'promise data; manager b',
+    'load seed=560 writers=4 burst=2 later=6 think=10 eager=0 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1 cold=0',
+    'lag c a 21,; drop-peer b a, 120 ms; idle, until partial-write 1; crash b',
+  ];
+  expect(findingOn('three-disks', ...steps)).toBeUndefined();
+});
