@@ -64,6 +64,7 @@ const LONG_FILES = [
   'test/e2e/resident.test.ts',
   'test/e2e/scrub.test.ts',
   'test/e2e/secrets-in-output.test.ts',
+  'test/e2e/several-workers.test.ts',
   'test/e2e/stacked-without-devices.test.ts',
   'test/e2e/stacked.test.ts',
   'test/e2e/swapped-disks.test.ts',

@@ -9,6 +9,7 @@ import { type Description } from './description';
 import { flawsOf } from './flaws';
 import { startScratch } from './scratch-process';
 import { type Subject } from '../command/subject';
+import { workerFolderOf } from '../host-files/worker-files';
 
 /** Milliseconds for the daemon's reason to arrive after an error. */
 const REASON_FOLLOWS = 200;
@@ -38,7 +39,8 @@ export class Moment {
   });
 
   static async prepare(subject: Subject, scratchFolder: string): Promise<Moment> {
-    const { directory, devices } = subject;
+    const { devices, resource } = subject;
+    const directory = workerFolderOf(subject.directory, resource.name);
     if (!trustedSocketExists(directory, jobSocketPath(directory)))
       throw new SetupError(
         "the running daemon takes no backups: its socket was deleted. Run 'drbdd --reload'",
@@ -53,7 +55,7 @@ export class Moment {
   ) {
     this.failed.catch(() => undefined);
     this.line = connectJob<BackupAnswer>(
-      subject.directory,
+      workerFolderOf(subject.directory, subject.resource.name),
       (answer) => {
         if (answer.type === 'image') this.images.push(answer);
         else if (answer.type === 'failed') this.onFailed(answer.reason);

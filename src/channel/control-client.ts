@@ -19,9 +19,12 @@ import { LineReader } from './line-reader';
 import { decodeServerMessage, encodeMessage } from './message-codec';
 import { controlSocketExists, controlSocketPath } from '../host-files/run-directory';
 import { type ResourceFacts } from '../contract/refusals';
+import { NEWS } from '../contract/between-workers';
 
 /** Bytes that are kept back at most: some ten requests. */
 const PIECE = 2048;
+/** Milliseconds. */
+const PATIENCE = 120_000;
 
 /** What a reader of events is told; everything but `onEvent` at most once per request for events. */
 export interface EventReader {
@@ -30,6 +33,8 @@ export interface EventReader {
   onDumpEnd(): void;
   /** Events were lost; ask again with `events()`. */
   onOverrun(lost: number): void;
+  /** From a further worker to the first. */
+  onNews?(news: readonly object[]): void;
   /** The connection ended. */
   onClosed(error: ControlError): void;
 }
@@ -39,11 +44,20 @@ interface Waiter {
   readonly deadline: number;
   readonly timeoutMs: number;
   /** Is given the last message of the answer. */
-  readonly onAnswer: (message: ServerMessage) => void;
+  readonly onAnswer: (message: ServerMessage, parts: readonly ResourceSnapshot[]) => void;
   readonly onFailure: (error: ControlError | RequestSkipped) => void;
   /** Of a dump. */
-  readonly parts: ResourceSnapshot[] | undefined;
+  readonly parts: ResourceSnapshot[];
 }
+
+type WithoutId<Message> = Message extends unknown ? Omit<Message, 'id'> : never;
+export type Question = WithoutId<ClientMessage>;
+export type Answer<Type> = Extract<ServerMessage, { readonly type: Type }>;
+
+export const dumpQuestion = (scope: DumpScope | undefined): Question & { readonly type: 'dump' } => ({
+  type: 'dump',
+  ...(typeof scope === 'string' ? { resource: scope } : scope),
+});
 
 const unexpected = (): ControlError => new ControlError('protocol', 'the daemon did not answer the request');
 
@@ -123,91 +137,71 @@ export class ControlClient {
    * Sends a request; answers may overtake each other. Throws ControlError if the connection ends or time is up, and
    * RequestSkipped if it has a place in a chain and something before it failed.
    */
-  request(request: ControlRequest, timeoutMs = 120_000, place?: ChainPlace): Promise<ControlReply> {
-    return new Promise((resolve, reject) => {
-      const onAnswer = (message: ServerMessage): void => {
-        if (message.type === 'reply') resolve(message.reply);
-        else reject(unexpected());
-      };
-      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
-      if (id === undefined) return;
-      const what: ClientMessage =
-        place === undefined ? { type: 'request', id, request } : { type: 'request', id, place, request };
-      this.send(encodeMessage(what));
-    });
+  async request(request: ControlRequest, timeoutMs = PATIENCE, place?: ChainPlace): Promise<ControlReply> {
+    return (await this.ask({ type: 'request', ...(place && { place }), request }, 'reply', timeoutMs)).reply;
   }
 
   /** State of one resource (empty if unknown) or of all. Throws as `request` does. */
-  dump(scope?: DumpScope, timeoutMs = 120_000, place?: ChainPlace): Promise<readonly ResourceSnapshot[]> {
-    const which = typeof scope === 'string' ? { resource: scope } : scope;
-    const where = place === undefined ? which : { place, ...which };
-    return new Promise((resolve, reject) => {
-      const parts: ResourceSnapshot[] = [];
-      const id = this.await({ timeoutMs, parts, onAnswer: () => resolve(parts), onFailure: reject });
-      if (id !== undefined) this.send(encodeMessage({ type: 'dump', id, ...where }));
-    });
+  dump(scope?: DumpScope, timeoutMs = PATIENCE, place?: ChainPlace): Promise<readonly ResourceSnapshot[]> {
+    const question = { ...dumpQuestion(scope), ...(place && { place }) };
+    return new Promise((resolve, reject) =>
+      this.exchange(question, timeoutMs, (_, parts) => resolve(parts), reject),
+    );
   }
 
   /** Disk state of a minor (`DiskState`), undefined if there is none. Throws as `request` does. */
-  diskState(minor: number, timeoutMs = 120_000, place?: ChainPlace): Promise<number | undefined> {
-    const where = place === undefined ? {} : { place };
-    return new Promise((resolve, reject) => {
-      const onAnswer = (message: ServerMessage): void => {
-        if (message.type === 'disk-state') resolve(message.disk);
-        else reject(unexpected());
-      };
-      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
-      if (id !== undefined) this.send(encodeMessage({ type: 'disk-state', id, ...where, minor }));
-    });
+  async diskState(minor: number, timeoutMs = PATIENCE, place?: ChainPlace): Promise<number | undefined> {
+    return (await this.ask({ type: 'disk-state', ...(place && { place }), minor }, 'disk-state', timeoutMs))
+      .disk;
   }
 
   /** What happened to a resource, oldest first. Throws as `request` does. */
-  journal(resource: string, timeoutMs = 120_000): Promise<readonly JournalEntry[]> {
-    return new Promise((resolve, reject) => {
-      const onAnswer = (message: ServerMessage): void => {
-        if (message.type === 'journal') resolve(message.entries);
-        else reject(unexpected());
-      };
-      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
-      if (id !== undefined) this.send(encodeMessage({ type: 'journal', id, resource }));
-    });
+  async journal(resource: string, timeoutMs = PATIENCE): Promise<readonly JournalEntry[]> {
+    return (await this.ask({ type: 'journal', resource }, 'journal', timeoutMs)).entries;
   }
 
   /** Of one resource, or of all. Throws as `journal` does. */
-  facts(resource?: string, timeoutMs = 120_000): Promise<readonly ResourceFacts[]> {
-    return new Promise((resolve, reject) => {
-      const onAnswer = (message: ServerMessage): void => {
-        if (message.type === 'facts') resolve(message.facts);
-        else reject(unexpected());
-      };
-      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
-      if (id !== undefined)
-        this.send(encodeMessage({ type: 'facts', id, ...(resource !== undefined && { resource }) }));
-    });
+  async facts(resource?: string, timeoutMs = PATIENCE): Promise<readonly ResourceFacts[]> {
+    const question = { type: 'facts', ...(resource !== undefined && { resource }) } as const;
+    return (await this.ask(question, 'facts', timeoutMs)).facts;
   }
 
   /** Has the daemon hand over to the one that `command` starts. Throws as `journal` does. */
-  reload(command: readonly string[], timeoutMs = 300_000): Promise<ControlReply> {
-    return new Promise((resolve, reject) => {
-      const onAnswer = (message: ServerMessage): void => {
-        if (message.type === 'reply') resolve(message.reply);
-        else reject(unexpected());
-      };
-      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
-      if (id !== undefined) this.send(encodeMessage({ type: 'reload', id, command }));
-    });
+  async reload(command: readonly string[], timeoutMs = 300_000): Promise<ControlReply> {
+    return (await this.ask({ type: 'reload', command }, 'reply', timeoutMs)).reply;
   }
 
   /** Who has devices open. Throws as `journal` does. */
-  openers(timeoutMs = 120_000): Promise<readonly DeviceOpener[]> {
+  async openers(timeoutMs = PATIENCE): Promise<readonly DeviceOpener[]> {
+    return (await this.ask({ type: 'openers' }, 'openers', timeoutMs)).openers;
+  }
+
+  private ask<Type extends ServerMessage['type']>(
+    question: Question,
+    type: Type,
+    timeoutMs: number,
+  ): Promise<Answer<Type>> {
     return new Promise((resolve, reject) => {
-      const onAnswer = (message: ServerMessage): void => {
-        if (message.type === 'openers') resolve(message.openers);
-        else reject(unexpected());
-      };
-      const id = this.await({ timeoutMs, onAnswer, onFailure: reject });
-      if (id !== undefined) this.send(encodeMessage({ type: 'openers', id }));
+      const onAnswer = (message: ServerMessage): void =>
+        message.type === type ? resolve(message as Answer<Type>) : reject(unexpected());
+      this.exchange(question, timeoutMs, onAnswer, reject);
     });
+  }
+
+  /** `onAnswer` is called in order with the events: after all that came before the answer, and before any later one. */
+  exchange(
+    question: Question,
+    timeoutMs: number,
+    onAnswer: Waiter['onAnswer'],
+    onFailure: Waiter['onFailure'],
+  ): void {
+    if (this.failure !== undefined) return onFailure(this.failure);
+    const id = this.nextId++;
+    const deadline = performance.now() + timeoutMs;
+    this.waiting.set(id, { deadline, timeoutMs, onAnswer, onFailure, parts: [] });
+    this.patience.ringAt(deadline);
+    this.socket.ref();
+    this.send(encodeMessage({ ...question, id }));
   }
 
   /** Starts or repeats a stream of events on this connection; `live` false: only the dump. */
@@ -241,25 +235,6 @@ export class ControlClient {
     this.failure ??= new ControlError('closed', 'the connection was closed');
     this.patience.stop();
     this.socket.destroy();
-  }
-
-  /** The number of what is asked for next; undefined, and its waiter knows, if nothing can be asked for any more. */
-  private await({
-    timeoutMs,
-    parts,
-    onAnswer,
-    onFailure,
-  }: Omit<Waiter, 'deadline' | 'parts'> & { readonly parts?: ResourceSnapshot[] }): number | undefined {
-    if (this.failure !== undefined) {
-      onFailure(this.failure);
-      return undefined;
-    }
-    const id = this.nextId++;
-    const deadline = performance.now() + timeoutMs;
-    this.waiting.set(id, { deadline, timeoutMs, onAnswer, onFailure, parts });
-    this.patience.ringAt(deadline);
-    this.socket.ref();
-    return id;
   }
 
   /** Those whose time is up get no answer. */
@@ -316,7 +291,7 @@ export class ControlClient {
         }
         break;
       case 'part':
-        this.waiting.get(message.id)?.parts?.push(message.snapshot);
+        this.waiting.get(message.id)?.parts.push(message.snapshot);
         break;
       case 'disk-state':
         // The asker goes on with its disk before the next answer: the daemon gets its next request while others wait.
@@ -329,6 +304,10 @@ export class ControlClient {
       case 'dump-end':
       case 'skipped':
         this.finish(message);
+        break;
+      case 'worker':
+        if (message.id === NEWS) this.reader?.onNews?.(message.answer);
+        else this.finish(message);
         break;
       case 'event':
         this.reader?.onEvent(message.event, message.seq);
@@ -349,7 +328,7 @@ export class ControlClient {
       this.waiting.delete(message.id);
       this.rest();
       if (message.type === 'skipped') waiter.onFailure(new RequestSkipped());
-      else waiter.onAnswer(message);
+      else waiter.onAnswer(message, waiter.parts);
     } else if (message.type === 'dump-end') this.reader?.onDumpEnd();
   }
 

@@ -83,14 +83,14 @@ export class JobLine<Out> {
   }
 }
 
-/** The command's end. */
+/** The command's end. `workerFolder`: of the worker that has the resource. */
 export const connectJob = <News>(
-  directory: string,
+  workerFolder: string,
   onNews: (news: News | JobFailure, payload: Buffer) => void,
   onClosed: () => void,
 ): JobLine<JobRequest> =>
   new JobLine(
-    net.connect(jobSocketPath(directory)),
+    net.connect(jobSocketPath(workerFolder)),
     (line, payload) => onNews(JSON.parse(line) as News, payload),
     onClosed,
   );

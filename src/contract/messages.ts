@@ -2,6 +2,7 @@
  * What travels over the control socket: one JSON text a line, in both directions (no message holds a raw line
  * break). The client pipelines; the server answers each `id` exactly once with `reply`, `disk-state`, `journal`, `facts`, `openers`, `dump-end` or `skipped`, in any order.
  */
+import { type WorkerQuestion } from './between-workers';
 import { type ControlEvent } from './events';
 import { type JournalEntry } from './journal';
 import { type DeviceOpener } from './openers';
@@ -35,7 +36,11 @@ export type ClientMessage =
       readonly id: number;
       readonly place?: ChainPlace;
       readonly request: ControlRequest;
+      /** From the first worker to a further one: the inode of the caller's network namespace. */
+      readonly namespace?: number;
     }
+  /** From the first worker to a further one; answered with `worker`. */
+  | { readonly type: 'worker'; readonly id: number; readonly question: WorkerQuestion }
   /** State of one resource (by name or a minor of it), or of all: answered by `part` messages and a `dump-end`. */
   | {
       readonly type: 'dump';
@@ -78,6 +83,7 @@ export type ServerMessage =
   | { readonly type: 'reply'; readonly id: number; readonly reply: ControlReply }
   /** Without `disk`: no such minor. */
   | { readonly type: 'disk-state'; readonly id: number; readonly disk?: number }
+  | { readonly type: 'worker'; readonly id: number; readonly answer: readonly object[] }
   /** Oldest first. */
   | { readonly type: 'journal'; readonly id: number; readonly entries: readonly JournalEntry[] }
   | { readonly type: 'facts'; readonly id: number; readonly facts: readonly ResourceFacts[] }

@@ -151,7 +151,19 @@ export const clientMessageSchema: Schema = {
   $schema: 'http://json-schema.org/draft-07/schema#',
   title: 'Message to the daemon',
   ...tagged('type', {
-    request: { id: count, 'place?': place, request: ref('request') },
+    request: { id: count, 'place?': place, request: ref('request'), 'namespace?': count },
+    worker: {
+      id: count,
+      question: tagged('kind', {
+        resyncs: {
+          elsewhere: object({
+            claims: list(object({ minor: count, after: whole, isBusy: flag, 'rank?': count })),
+            turns: count,
+          }),
+        },
+        'file-space': {},
+      }),
+    },
     dump: { id: count, 'place?': place, 'resource?': text, 'minor?': count },
     'disk-state': { id: count, 'place?': place, minor: whole },
     journal: { id: count, resource: text },
@@ -354,6 +366,7 @@ export const serverMessageSchema: Schema = {
     openers: { id: count, openers: list(ref('deviceOpener')) },
     part: { id: count, snapshot: ref('resourceSnapshot') },
     event: { seq: count, event: ref('event') },
+    worker: { id: count, answer: list({ type: 'object' }) },
     'dump-end': { id: count },
     skipped: { id: count },
     overrun: { lost: count },

@@ -44,6 +44,10 @@ import { readRestartWait } from './restart/restarts';
 import { ownHelper } from './handlers/handler-programs';
 import { ENVIRONMENT_HELP } from './process/environment-help';
 import { followMemoryLimit } from './process/memory-limit';
+import { FIRST_WORKER, workerFolder } from '../host-files/worker-files';
+import { leaveSession } from '../system/processes';
+import { StopSignals } from './process/stop-signals';
+import { readWorkers } from './workers/worker-count';
 
 declare const __UDRBD_VERSION__: string | undefined;
 const release = typeof __UDRBD_VERSION__ === 'string' ? __UDRBD_VERSION__ : 'unknown';
@@ -59,6 +63,7 @@ interface Options {
   readonly settings?: string;
   readonly beforeStop?: string;
   readonly trial?: boolean;
+  readonly worker?: string;
   readonly verbose?: boolean;
 }
 
@@ -118,27 +123,34 @@ async function serve(options: Options): Promise<void> {
   const { env } = process;
   const isTrial = options.trial === true;
   if (options.settings !== undefined) applySettings(options.settings, env, isTrial);
-  const flags = options.verbose === true ? ['--verbose'] : [];
+  const number = Number(options.worker ?? FIRST_WORKER);
+  const isFirst = number === FIRST_WORKER;
+  const flags = [
+    ...(options.verbose === true ? ['--verbose'] : []),
+    ...(isFirst ? [] : ['--worker', String(number)]),
+  ];
   const command = [...daemonCommand({}), ...flags];
   const directory = runDirectoryPath(env);
   ensureRunDirectory(directory);
   const predecessor = readPredecessor(env);
   const { inheritance, control, isSupervised } = predecessor;
   const choice = chooseBlockDevices(env, directory, whatIsMissing);
-  if (!isTrial && !isSupervised && inheritance === undefined) becomeSupervisorIfMain(directory, command);
+  readWorkers(env.UDRBD_WORKERS);
+  if (!isFirst) leaveSession();
+  else if (!isTrial && !isSupervised && inheritance === undefined) becomeSupervisorIfMain(directory, command);
   if (!isTrial && choice.kind === 'on') becomeIoFlusher(command, predecessor.descriptors);
   acceptFrom(predecessor, env);
   enlargeThreadPool();
-  followMemoryLimit();
+  followMemoryLimit(directory);
   const isInForeground = env.UDRBD_STARTED_BY === undefined && !isSupervised;
   const startedByCommand = env.UDRBD_STARTED_BY === 'command';
   delete env.UDRBD_STARTED_BY;
   const environment = { ...env };
   const nodeName = hostName(env, os.hostname);
-  process.title = `drbdd ${directory}`;
+  process.title = `drbdd ${workerFolder(directory, number)}`;
   process.umask(0o077);
   const log = openLog(directory, options);
-  const signals = new StopSignals();
+  const signals = new StopSignals(isFirst);
   const blockDevices = await blockDevicesOf(choice, log);
   const [wait, stopWait] = [readRestartWait(env.UDRBD_RESTART_WAIT), readStopWait(env.UDRBD_STOP_WAIT)];
   const worker = {
@@ -148,9 +160,9 @@ async function serve(options: Options): Promise<void> {
     wait,
     deviceDirectory: blockDevices?.deviceDirectory,
   };
-  const supervisor = new SupervisorLink(directory, worker, log);
+  const supervisor = new SupervisorLink(directory, number, worker, log);
   const daemon = await Daemon.start({
-    ...{ directory, nodeName, release, log, blockDevices, supervisor, control },
+    ...{ directory, worker: number, command, nodeName, release, log, blockDevices, supervisor, control },
     lack: choice.kind === 'off' ? choice.reason : undefined,
     helper: env.UDRBD_USERMODE_HELPER ?? ownHelper(directory, env)?.launcher ?? 'disabled',
     nbdAddress: readNetworkSettings(env),
@@ -166,32 +178,22 @@ async function serve(options: Options): Promise<void> {
     fs.writeSync(1, TRIAL_ANSWER);
     process.exit(0);
   }
-  if (daemon === undefined) return yieldTo(directory, log, isInForeground);
-  log.write('info', `drbdd ${release} serves ${nodeName} in ${directory}, pid ${process.pid}`);
+  if (daemon === undefined)
+    return isFirst ? yieldTo(directory, log, isInForeground) : process.exit(ANOTHER_SERVES);
+  const name = isFirst ? 'drbdd' : `worker ${number} of drbdd`;
+  log.write('info', `${name} ${release} serves ${nodeName} in ${directory}, pid ${process.pid}`);
   if (blockDevices !== undefined) protectMemory(log);
   const serviceManager = env.NOTIFY_SOCKET ? new ServiceManager(supervisor.services.notify, log) : undefined;
   serviceManager?.ready();
-  log.write('info', `drbdd ends: ${await signals.first}`);
+  log.write('info', `${name} ends: ${await signals.first}`);
   const onWaiting = (text: string): void => serviceManager?.stopping(text);
   const stubborn = await daemon.stop({ wait: stopWait, hurry: signals.second, log, onWaiting });
-  if (stubborn.length > 0) log.write('error', `drbdd could not take down: ${stubborn.join(', ')}`);
-  log.write('info', 'drbdd ended');
+  if (isFirst && stubborn.length > 0) log.write('error', `drbdd could not take down: ${stubborn.join(', ')}`);
+  log.write('info', `${name} ended`);
   const status = stubborn.length > 0 ? 1 : 0;
   supervisor.ending(status);
   await log.written(LOG_PATIENCE);
   process.exit(status);
-}
-
-/** From the start on: the supervisor would take a worker that such a signal ends for one that has crashed. */
-class StopSignals {
-  private readonly hurry = new AbortController();
-  readonly second = this.hurry.signal;
-  readonly first = new Promise<string>((resolve) => {
-    let count = 0;
-    const onSignal = (signal: string): void => (count++ === 0 ? resolve(signal) : this.hurry.abort());
-    process.on('SIGTERM', onSignal).on('SIGINT', onSignal);
-    process.on('SIGHUP', () => undefined).on('SIGPIPE', () => undefined);
-  });
 }
 
 /** Another daemon serves the run directory. A service stands for it, and so does what is started in place of a worker that was killed. */
@@ -249,6 +251,7 @@ async function main(): Promise<void> {
     .option('--apply-settings', "with --reload: the daemon's UDRBD_ variables become this command's")
     .addOption(new Option('--settings <json>').hideHelp())
     .addOption(new Option('--before-stop <unit>').hideHelp())
+    .addOption(new Option('--worker <number>').hideHelp())
     .addOption(new Option('--trial').hideHelp())
     .option('-v, --verbose', 'log debug lines too')
     .addHelpText('after', ENVIRONMENT_HELP);

@@ -24,6 +24,7 @@ import { resourceSnapshot } from './notify/snapshot';
 import { type EnginePorts, type TimerHandle } from './ports';
 import { VolumeCopies } from './volume-copies';
 import { MemoryBudget } from './memory-budget';
+import { type ResyncsElsewhere } from '../contract/between-workers';
 
 /** One resource, by its name or one of its minors; undefined: all, in the order of their creation. */
 type Scope = string | { readonly minor: number } | undefined;
@@ -36,6 +37,7 @@ export class Host implements HostState {
   readonly notices = new Notifier();
   /** How many devices may sync at a time, 0 for all (data/resync/parallel-resyncs.ts). */
   readonly resyncLimit: { most: number; timer: TimerHandle | undefined } = { most: 0, timer: undefined };
+  resyncsElsewhere: ResyncsElsewhere | undefined = undefined;
 
   private readonly exports = new WeakMap<Device, DeviceExport>();
 

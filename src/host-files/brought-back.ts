@@ -4,24 +4,27 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { allWorkerFolders } from './worker-files';
 
-const folderOf = (runDirectory: string): string => path.join(runDirectory, 'brought-back');
-const fileOf = (runDirectory: string, resource: string): string =>
-  path.join(folderOf(runDirectory), `${encodeURIComponent(resource)}.res`);
+const listIn = (workerFolder: string): string => path.join(workerFolder, 'brought-back');
+const fileOf = (workerFolder: string, resource: string): string =>
+  path.join(listIn(workerFolder), `${encodeURIComponent(resource)}.res`);
 
-/** Replaces the list. */
-export function noteBroughtBack(runDirectory: string, resources: readonly string[]): void {
-  fs.rmSync(folderOf(runDirectory), { recursive: true, force: true });
-  if (resources.length > 0) fs.mkdirSync(folderOf(runDirectory));
-  for (const resource of resources) fs.writeFileSync(fileOf(runDirectory, resource), '');
+/** Replaces the list of one worker. */
+export function noteBroughtBack(workerFolder: string, resources: readonly string[]): void {
+  fs.rmSync(listIn(workerFolder), { recursive: true, force: true });
+  if (resources.length > 0) fs.mkdirSync(listIn(workerFolder));
+  for (const resource of resources) fs.writeFileSync(fileOf(workerFolder, resource), '');
 }
-export const forgetBroughtBack = (runDirectory: string, resource: string): void =>
-  fs.rmSync(fileOf(runDirectory, resource), { force: true });
-
-export function broughtBack(runDirectory: string): readonly string[] {
-  try {
-    return fs.readdirSync(folderOf(runDirectory)).map((name) => decodeURIComponent(name.slice(0, -4)));
-  } catch {
-    return [];
-  }
+export function forgetBroughtBack(runDirectory: string, resource: string): void {
+  for (const folder of allWorkerFolders(runDirectory)) fs.rmSync(fileOf(folder, resource), { force: true });
 }
+
+export const broughtBack = (runDirectory: string): readonly string[] =>
+  allWorkerFolders(runDirectory).flatMap((folder) => {
+    try {
+      return fs.readdirSync(listIn(folder)).map((name) => decodeURIComponent(name.slice(0, -4)));
+    } catch {
+      return [];
+    }
+  });

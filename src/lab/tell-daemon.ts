@@ -3,6 +3,7 @@ import net from 'node:net';
 import { failureSocket, proxyFailureSocket } from '../daemon/lab-failures/failure-files';
 import { hostState } from './daemons';
 import { type LabHost } from './lab-host';
+import { allWorkerFolders } from '../host-files/worker-files';
 
 function tellSocket(file: string, word: string): Promise<void> {
   return new Promise((resolve) => {
@@ -18,7 +19,10 @@ function tellSocket(file: string, word: string): Promise<void> {
 /** The value comes when the daemon has done it, or has ended. A proxy only ever has to look. */
 export async function tell(host: LabHost, word: 'look' | 'power-off'): Promise<void> {
   const proxy = word === 'look' ? tellSocket(proxyFailureSocket(host.runDirectory), word) : undefined;
-  await Promise.all([proxy, tellSocket(failureSocket(host.runDirectory), word)]);
+  const workers = allWorkerFolders(host.runDirectory).map((folder) =>
+    tellSocket(failureSocket(folder), word),
+  );
+  await Promise.all([proxy, ...workers]);
 }
 
 /** One that is stopped cannot answer: `udrbd lab continue` tells it. */

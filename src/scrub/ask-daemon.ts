@@ -7,6 +7,7 @@ import { trustedSocketExists } from '../host-files/run-directory';
 import { endOf, type Stretch } from '../host-files/scrub/findings';
 import { type OldData, type ScrubNews, type ScrubOrder } from '../channel/scrub-line';
 import { SetupError } from '../command/setup-error';
+import { workerFolderOf } from '../host-files/worker-files';
 
 /** Milliseconds. */
 const [RETURN_PATIENCE, SHARE_PATIENCE, LOOK] = [30_000, 5000, 200];
@@ -41,17 +42,22 @@ function converse(directory: string, order: ScrubOrder, listener: Listener): Pro
         line.destroy();
       }
     };
-    const line = connectJob<ScrubNews>(directory, onNews, () => resolve(false));
+    const line = connectJob<ScrubNews>(workerFolderOf(directory, order.resource), onNews, () =>
+      resolve(false),
+    );
     line.send({ type: 'scrub', ...order });
   });
 }
+
+const takesJobs = (directory: string, resource: string): boolean =>
+  trustedSocketExists(directory, jobSocketPath(workerFolderOf(directory, resource)));
 
 /** The control socket answers when the resources are back. */
 async function isServing(directory: string, resource: string): Promise<boolean> {
   try {
     const { client } = await ControlClient.open(directory);
     const found = await client.dump(resource).finally(() => client.close());
-    return found.length > 0 && trustedSocketExists(directory, jobSocketPath(directory));
+    return found.length > 0 && takesJobs(directory, resource);
   } catch (error) {
     if (error instanceof ControlError) return false;
     throw error;
@@ -59,7 +65,7 @@ async function isServing(directory: string, resource: string): Promise<boolean> 
 }
 
 export async function carryOut(directory: string, first: ScrubOrder, listener: Listener): Promise<void> {
-  if (!trustedSocketExists(directory, jobSocketPath(directory)))
+  if (!takesJobs(directory, first.resource))
     throw new SetupError(
       "the running daemon takes no scrubs, because its socket was deleted: run 'drbdd --reload'",
     );
@@ -92,9 +98,9 @@ export async function carryOut(directory: string, first: ScrubOrder, listener: L
 
 /** Never fails: a daemon that is not there sends the findings when it next connects to its peers. */
 export function shareFindings(directory: string, resource: string, volume: number): Promise<void> {
-  if (!trustedSocketExists(directory, jobSocketPath(directory))) return Promise.resolve();
+  if (!takesJobs(directory, resource)) return Promise.resolve();
   return new Promise((resolve) => {
-    const line = connectJob<ScrubNews>(directory, () => line.destroy(), resolve);
+    const line = connectJob<ScrubNews>(workerFolderOf(directory, resource), () => line.destroy(), resolve);
     line.send({ type: 'share', resource, volume });
     setTimeout(() => line.destroy(), SHARE_PATIENCE).unref();
   });

@@ -23,13 +23,19 @@ const c = {
 export const yieldProcessor = cFunction<[]>('int sched_yield()');
 
 /** Node's own way copies the address space, which is unsafe while direct I/O is in flight. The program gets standard I/O and `kept`. */
-export function startProgram(argv: readonly string[], env: NodeJS.ProcessEnv, kept: readonly number[]): void {
+export function startProgram(
+  argv: readonly string[],
+  env: NodeJS.ProcessEnv,
+  kept: readonly number[],
+): number {
   const [program = ''] = argv;
+  const pid = new Int32Array(1);
   const fds = [0, 1, 2, ...kept];
   closeOnExec(fds, false);
-  const errno = c.spawn(new Int32Array(1), program, null, null, ...programArguments(argv, env));
+  const errno = c.spawn(pid, program, null, null, ...programArguments(argv, env));
   closeOnExec(fds, true);
   checked(-errno, 'posix_spawn', program);
+  return pid[0] ?? 0;
 }
 
 /** Collects a child that Node does not know of. False while it runs. */

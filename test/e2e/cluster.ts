@@ -8,6 +8,7 @@ import { hostNames, labConfiguration } from '../../src/lab/lab-configuration';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { until } from '../until';
 import { killDaemons, LabDriver } from './lab-driver';
+import { holdsFiles } from '../../src/lab/daemons';
 
 const MiB = 1024 * 1024;
 /** Milliseconds: DRBD's default. The daemon warns of shorter turns, too, but a virtual machine that is held up makes those. */
@@ -60,9 +61,11 @@ export class Cluster extends LabDriver {
     this.lab.hosts.forEach((_, index) => this.keepDead(index));
     await killDaemons(daemonsBelow(this.lab.directory));
   }
-  kill(...indexes: readonly number[]): Promise<void> {
+  async kill(...indexes: readonly number[]): Promise<void> {
     for (const index of indexes) this.keepDead(index);
-    return killDaemons(indexes.map((index) => this.daemon(index)));
+    const all = indexes.flatMap((index) => this.workers(index));
+    await killDaemons(indexes.map((index) => this.daemon(index)));
+    await until('the further workers have followed', () => !all.some(holdsFiles));
   }
   private keepDead(index: number): void {
     fs.writeFileSync(noRestartFile(this.host(index).runDirectory), '');

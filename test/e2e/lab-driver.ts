@@ -7,6 +7,8 @@ import { deviceSocket, hostEnvironment, type LabHost } from '../../src/lab/lab-h
 import { NbdClient } from '../../src/lab/nbd-client';
 import { type Answer, ask } from '../../src/lab/run-on-host';
 import { until } from '../until';
+import { runningPid } from '../../src/host-files/run-directory';
+import { allWorkerFolders, workerFolderOf } from '../../src/host-files/worker-files';
 
 /** A host, its name, or its index. */
 export type Host = LabHost | string | number;
@@ -52,11 +54,16 @@ export abstract class LabDriver {
     if (pid === undefined) throw new Error(`${this.host(host).name} has no daemon`);
     return pid;
   }
-  /** Kills the worker, and resolves when the next one serves. */
-  async crash(host: Host): Promise<void> {
-    const pid = this.daemon(host);
+  /** The process ids of all workers, the first one first. */
+  workers(host: Host): number[] {
+    return allWorkerFolders(this.host(host).runDirectory).flatMap((folder) => runningPid(folder) ?? []);
+  }
+  /** Kills the first worker, or that of a resource, and resolves when the next one serves. */
+  async crash(host: Host, resource = ''): Promise<void> {
+    const folder = workerFolderOf(this.host(host).runDirectory, resource);
+    const pid = runningPid(folder) ?? this.daemon(host);
     await killDaemons([pid]);
-    await until('the next worker', () => (daemonOf(this.host(host)) ?? pid) !== pid);
+    await until('the next worker', () => (runningPid(folder) ?? pid) !== pid);
   }
   editConfig(from: string | RegExp, to: string): void {
     const text = fs.readFileSync(this.lab.configFile, 'utf8');

@@ -14,9 +14,9 @@ import { type OtherFault, otherFaults } from './mounted/other-faults';
 import { RecordWriter } from './mounted/record-writer';
 
 const LAYOUTS: Readonly<Record<string, Layout>> = {
-  init: {},
-  'init-manager': { hasManager: true },
-  'init-tiebreaker': { hasTiebreaker: true },
+  init: { neighbour: 'before' },
+  'init-manager': { hasManager: true, neighbour: 'after' },
+  'init-tiebreaker': { hasTiebreaker: true, neighbour: 'before' },
   'init-tiebreaker-manager': { hasTiebreaker: true, hasManager: true },
   'init-proxy': { hasProxies: true },
 };

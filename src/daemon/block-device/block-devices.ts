@@ -85,11 +85,11 @@ export class BlockDevices implements ExportListener {
   }
 
   /** Removes what an earlier daemon has left, but for what was inherited. Requests that come meanwhile wait. */
-  async removeStale(): Promise<void> {
+  async removeStale(isOurs: (minor: number) => boolean): Promise<void> {
     const kept = [...this.inherited.values()].map(({ kept: { file } }) => file);
     this.cleaning = true;
     this.freezes.thawAll();
-    const removal = removeStaleDevices(this.runDirectory, this.context.deviceDirectory, kept).then(
+    const removal = removeStaleDevices(this.runDirectory, this.context.deviceDirectory, kept, isOurs).then(
       (problems) => {
         this.complain(problems);
         this.cleaning = false;

@@ -12,6 +12,7 @@ import {
   numbersOf,
 } from './kernel-device';
 import { loopFile } from './loop-device';
+import { inSharedFolder } from '../shared-folders';
 
 const identityOf = ({ dev, ino, rdev }: fs.Stats): string => `${dev}:${ino}:${rdev}`;
 
@@ -70,7 +71,7 @@ export class DeviceNode {
     this.make(device);
   }
   private make(device: KernelDevice): void {
-    makeDirectory(this.directory);
+    inSharedFolder(() => makeDirectory(this.directory));
     makeBlockNode(this.path, 0o600, ...numbersOf(device));
     fs.chmodSync(this.path, 0o660);
     giveToDiskGroup(this.path);
@@ -105,9 +106,11 @@ export class DeviceNode {
   }
   private makeLink(link: string): void {
     const full = path.dirname(link);
-    makeDirectory(full);
-    fs.rmSync(link, { force: true });
-    fs.symlinkSync(path.relative(full, this.path), link);
+    inSharedFolder(() => {
+      makeDirectory(full);
+      fs.rmSync(link, { force: true });
+      fs.symlinkSync(path.relative(full, this.path), link);
+    });
     this.links.push(link);
   }
   /** Removes the links, and the node unless it has become another's. */
@@ -126,7 +129,7 @@ export class DeviceNode {
   removeStaleLinks(): void {
     const top = path.join(this.directory, 'drbd');
     for (const kind of ['by-res', 'by-disk']) {
-      for (const link of linksBelow(path.join(top, kind))) {
+      for (const link of inSharedFolder(() => linksBelow(path.join(top, kind)))) {
         if (linkTarget(link) === this.path) this.removeLink(link);
       }
     }

@@ -9,6 +9,7 @@ import { type KeptFrontEnd } from './front-end';
 import { detachLoop, loopFile, loopsBelow } from './loop-device';
 import { sessionName } from './session-name';
 import { removeUblk, ublksIn } from './ublk-device';
+import { furtherWorkers } from '../../host-files/worker-files';
 
 const allSessions = (runDirectory: string): string => path.join(fs.realpathSync(runDirectory), 'block');
 /**
@@ -50,24 +51,32 @@ class Removal {
   }
 }
 
-/** Call this only while no other daemon serves the run directory. `kept`: files of devices that stay. Yields what went wrong. */
+const minorOf = (file: string): number => Number(path.basename(file).slice('minor-'.length));
+
+/**
+ * Call this only while no other worker serves the minors that `isOurs` accepts. `kept`: files of devices that stay. Yields what went wrong.
+ */
 export async function removeStaleDevices(
   runDirectory: string,
   deviceDirectory: string,
   kept: readonly string[] = [],
+  isOurs: (minor: number) => boolean = () => true,
 ): Promise<readonly string[]> {
   const top = allSessions(runDirectory);
   const removal = new Removal(deviceDirectory);
   if (!fs.existsSync(top)) return [];
-  const keptNames = new Set(kept.map((file) => path.basename(file)));
+  const keptMinors = new Set(kept.map(minorOf));
+  const isStale = (file: string): boolean => isOurs(minorOf(file)) && !kept.includes(file);
   const sessions = sessionsIn(top).map((name) => path.join(top, name));
   for (const directory of sessions) {
-    const minors = minorsIn(directory).filter((minor) => !keptNames.has(`minor-${minor}`));
-    const loops = loopsIn(directory).filter((loop) => !kept.includes(loopFile(loop) ?? ''));
+    const minors = minorsIn(directory).filter((minor) => isOurs(minor) && !keptMinors.has(minor));
+    const loops = loopsIn(directory).filter((loop) => isStale(loopFile(loop) ?? ''));
     await removal.devices(directory, minors, loops);
-    await removal.ublks(ublksIn(directory).filter(({ file }) => !kept.includes(file)));
+    await removal.ublks(ublksIn(directory).filter(({ file }) => isStale(file)));
   }
-  for (const point of mountsBelow(top)) if (!kept.includes(point)) await removal.file(point);
+  for (const point of mountsBelow(top)) if (isStale(point)) await removal.file(point);
+  // Another worker may be making a device in there.
+  if (furtherWorkers(runDirectory).length > 0) return removal.problems;
   const unused =
     kept.length === 0 ? [top] : sessions.filter((one) => !kept.some((file) => path.dirname(file) === one));
   for (const directory of unused) fs.rmSync(directory, { recursive: true, force: true });
@@ -110,7 +119,7 @@ export function removeUblkDevices(
   const removal = new Removal(deviceDirectory);
   const all = sessionsIn(top).flatMap((name) => ublksIn(path.join(top, name)));
   const work = all.flatMap((one) => {
-    const minor = Number(path.basename(one.file).slice('minor-'.length));
+    const minor = minorOf(one.file);
     return waits(minor)
       ? []
       : removal.devices(path.dirname(one.file), [minor], []).then(() => removal.ublks([one]));

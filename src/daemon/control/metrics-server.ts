@@ -1,6 +1,7 @@
 /** The daemon's metrics, collected in slices between its I/O. */
 import fs from 'node:fs';
 import type http from 'node:http';
+import { setTimeout as pause } from 'node:timers/promises';
 import { journalOf } from '../../host-files/journal';
 import { socketPath } from '../../host-files/run-directory';
 import { type ControlServerCallbacks } from './served-client';
@@ -13,10 +14,12 @@ import { readAllScrubRecords } from '../../host-files/scrub/records';
 import { serveMetrics } from '../../metrics/metrics-http';
 import { type MetricsPlace } from '../../metrics/metrics-place';
 import { MetricsText } from '../../metrics/metrics-text';
+import { type ResourceSnapshot } from '../../contract/snapshot';
+import { type OtherWorker } from './other-workers';
 
 export interface MetricsSource extends Pick<
   ControlServerCallbacks,
-  'snapshots' | 'facts' | 'openers' | 'fileSpace'
+  'snapshots' | 'facts' | 'openers' | 'fileSpace' | 'others'
 > {
   readonly directory: string;
   readonly nodeName: string;
@@ -51,6 +54,26 @@ function complain(text: string): void {
   } catch {
     // Nobody listens.
   }
+}
+
+/** All that the metrics need from another worker. */
+async function stateOf(worker: OtherWorker) {
+  const late = pause(PATIENCE, [], { ref: false });
+  const [snapshots, allFacts, openers, space] = await Promise.all([
+    new Promise<readonly ResourceSnapshot[]>((resolve) => worker.dump(undefined, resolve)),
+    worker.facts(),
+    worker.openers(),
+    Promise.race([worker.fileSpace(), late]),
+  ]);
+  const facts = new Map(allFacts.map((one) => [one.name, one]));
+  const resources = await Promise.all(
+    snapshots.map(async (resource) => ({
+      resource,
+      facts: facts.get(resource.name),
+      events: await worker.journal(resource.name),
+    })),
+  );
+  return { resources, openers, space };
 }
 
 export class MetricsServer {
@@ -90,19 +113,24 @@ export class MetricsServer {
     const { directory, nodeName, release } = this.source;
     const metrics = new MetricsText(release);
     const [space, scrubsOf, backups] = await Promise.all([this.fileSpace(), this.scrubs(), this.backups()]);
-    const spaceOf = spaceFinder(space);
-    const openers = byResource(this.source.openers?.() ?? []);
+    const others = await Promise.all((this.source.others?.concerned() ?? []).map(stateOf));
+    const spaceOf = spaceFinder([...space, ...others.flatMap((one) => one.space)]);
+    const openers = byResource([...(this.source.openers?.() ?? []), ...others.flatMap((one) => one.openers)]);
+    const foreign = new Map(others.flatMap((one) => one.resources).map((one) => [one.resource.name, one]));
     let began = performance.now();
-    for (const resource of this.source.snapshots()) {
-      const events = journalOf(directory).of(
-        resource.name,
-        resource.devices.map(({ minor }) => minor),
-      );
+    for (const resource of [...this.source.snapshots(), ...foreign.values().map((one) => one.resource)]) {
+      const { events, facts } = foreign.get(resource.name) ?? {
+        events: journalOf(directory).of(
+          resource.name,
+          resource.devices.map(({ minor }) => minor),
+        ),
+        facts: this.source.facts?.(resource.name)[0],
+      };
       const subject = {
         host: nodeName,
         resource,
         events,
-        facts: this.source.facts?.(resource.name)[0],
+        facts,
         openers: openers.get(resource.name),
         space: resource.devices.flatMap(({ volume, disk }) => spaceOf(volume, disk?.backingDevice)),
         ...scrubsOf(resource.name),

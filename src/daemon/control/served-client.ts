@@ -4,6 +4,7 @@ import { dumpEvents } from '../../contract/events';
 import {
   MAX_CLIENT_MESSAGE,
   type ChainPlace,
+  type ClientMessage,
   type DumpScope,
   type ServerMessage,
 } from '../../contract/messages';
@@ -18,17 +19,23 @@ import { LineReader } from '../../channel/line-reader';
 import { decodeClientMessage, encodeMessage } from '../../channel/message-codec';
 import { RequestChain } from '../../channel/request-chain';
 import { type ResourceFacts } from '../../contract/refusals';
+import { type WorkerQuestion } from '../../contract/between-workers';
+import { type JournalEntry } from '../../contract/journal';
+import { namespaceOfSocket } from '../../system/network-namespaces';
+import { gather, gatherSnapshots, type OtherWorker, type Snapshots } from './other-workers';
 
-export interface ControlServerCallbacks {
-  /** Answers exactly once, now or later, by calling `respond`. `from`: descriptor of the connection, -1 if it has ended. */
-  onRequest(
-    request: ControlRequest,
-    respond: (reply: ControlReply) => void,
-    from: number,
-    hasLeft: () => boolean,
-  ): void;
-  /** State of one resource (none if unknown), or of all in the order of their creation. */
-  snapshots(scope?: DumpScope): Iterable<ResourceSnapshot>;
+/** Who has sent a request. */
+export interface Caller {
+  /** The inode of its network namespace; undefined if it has left. */
+  namespace(): number | undefined;
+  readonly hasLeft: () => boolean;
+}
+
+export interface ControlServerCallbacks extends Snapshots {
+  /** Answers exactly once, now or later, by calling `respond`. */
+  onRequest(request: ControlRequest, respond: (reply: ControlReply) => void, caller: Caller): void;
+  /** The first worker asks this further one. */
+  onQuestion?(question: WorkerQuestion): Promise<readonly object[]>;
   facts?(resource?: string): readonly ResourceFacts[];
   openers?(): readonly DeviceOpener[];
   /** Of all attached disks that are files. */
@@ -86,6 +93,10 @@ export class Client {
   private readonly waiting: string[] = [];
   /** Outstanding bytes up to which events are queued: a dump does not count against its reader. */
   private allowance: number;
+  /** While a dump for its events is gathered: the workers that have answered, and their events since. */
+  private early: { readonly workers: Set<OtherWorker>; readonly lines: string[] } | undefined;
+  /** It is the first worker, and is sent news. */
+  isFirstWorker = false;
 
   constructor(
     private readonly socket: net.Socket,
@@ -126,9 +137,15 @@ export class Client {
   release(): void {
     if (!this.held) return;
     this.held = false;
+    this.reportLoss();
+    this.takeUp();
+  }
+  /** Events have not reached it. */
+  reportLoss(): void {
+    if (this.held) return;
+    if (this.early !== undefined) return void (this.lost += 1);
     if (this.follows) this.send({ type: 'overrun', lost: this.lost + 1 });
     this.lost = 0;
-    this.takeUp();
   }
   /** Undefined if it cannot be handed over: it has gone, or is in the middle of an answer that it does not read. */
   describe(): KeptClient | undefined {
@@ -188,9 +205,11 @@ export class Client {
   }
 
   /** `line` is the encoded event message, the same for every reader. */
-  publish(line: string): void {
+  publish(line: string, from?: OtherWorker): void {
     if (!this.follows || this.held) return;
-    if (this.lost > 0 || this.outstanding > this.allowance) this.lost += 1;
+    if (this.early !== undefined) {
+      if (from !== undefined && this.early.workers.has(from)) this.early.lines.push(line);
+    } else if (this.lost > 0 || this.outstanding > this.allowance) this.lost += 1;
     else this.write(line);
   }
 
@@ -207,7 +226,7 @@ export class Client {
 
   private onDrained(): void {
     this.allowance = this.backlog;
-    if (this.lost > 0) {
+    if (this.lost > 0 && this.early === undefined) {
       const lost = this.lost;
       this.lost = 0;
       this.send({ type: 'overrun', lost });
@@ -217,7 +236,12 @@ export class Client {
 
   /** True while nothing more may be asked: too much is unread or unanswered. */
   private get isFull(): boolean {
-    return this.held || this.outstanding > this.backlog || this.unanswered >= MAX_UNANSWERED;
+    return (
+      this.held ||
+      this.early !== undefined ||
+      this.outstanding > this.backlog ||
+      this.unanswered >= MAX_UNANSWERED
+    );
   }
 
   private onLine(line: string): void {
@@ -253,48 +277,103 @@ export class Client {
     const { id } = message;
     switch (message.type) {
       case 'request':
-        this.inOrder(id, message.place, (done) => this.ask(id, message.request, done));
-        break;
+        return this.inOrder(id, message.place, (done) => this.ask(message, done));
       case 'dump':
-        this.inOrder(id, message.place, (done) => {
-          this.sendDump(dumpScope(message), id, (snapshot) => encodeMessage({ type: 'part', id, snapshot }));
-          done(true);
-        });
-        break;
+        return this.inOrder(id, message.place, (done) =>
+          this.withSnapshots(dumpScope(message), (snapshots) => {
+            this.sendDump(snapshots, id, (snapshot) => encodeMessage({ type: 'part', id, snapshot }));
+            done(true);
+          }),
+        );
       case 'disk-state':
-        this.inOrder(id, message.place, (done) => {
-          this.sendDiskState(message.minor, id);
-          done(true);
-        });
-        break;
-      case 'journal': {
-        const snapshots = [...this.callbacks.snapshots(message.resource)];
-        const minors = snapshots.flatMap(({ devices }) => devices.map(({ minor }) => minor));
-        this.send({ type: 'journal', id, entries: this.journal.of(message.resource, minors) });
-        break;
-      }
+        return this.inOrder(id, message.place, (done) => this.sendDiskState(message.minor, id, done));
+      case 'journal':
+        return this.sendJournal(message.resource, id);
       case 'facts':
-        this.send({ type: 'facts', id, facts: this.callbacks.facts?.(message.resource) ?? [] });
-        break;
+        return this.sendFacts(message.resource, id);
+      case 'openers':
+        return this.sendOpeners(id);
+      case 'events':
+        return this.beginEvents(message.live, id);
       case 'reload':
         this.reloadId = id;
-        void this.callbacks.reload?.(message.command).then((reply) => this.answerReload(reply));
-        break;
-      case 'openers':
-        this.send({ type: 'openers', id, openers: this.callbacks.openers?.() ?? [] });
-        break;
-      case 'events':
-        this.live = message.live;
-        this.lost = 0;
-        this.onFollows();
-        this.sendDump(undefined, id, (snapshot) =>
-          dumpEvents(snapshot)
-            .map((event) => encodeMessage({ type: 'event', seq: 0, event }))
-            .join(''),
-        );
-        this.allowance = this.backlog + this.outstanding;
-        break;
+        return void this.callbacks.reload?.(message.command).then((reply) => this.answerReload(reply));
+      case 'worker':
+        this.isFirstWorker = true;
+        return void this.callbacks
+          .onQuestion?.(message.question)
+          .then(this.answering((answer) => this.send({ type: 'worker', id, answer })));
     }
+  }
+
+  /** The client is not at rest until the result is called. */
+  private answering<Value>(answer: (value: Value) => void): (value: Value) => void {
+    this.unanswered += 1;
+    return (value) => {
+      this.unanswered -= 1;
+      answer(value);
+      if (this.waiting.length > 0) setImmediate(() => this.takeUp());
+    };
+  }
+  private withSnapshots(
+    scope: DumpScope | undefined,
+    use: (snapshots: Iterable<ResourceSnapshot>) => void,
+    onDumped?: (worker: OtherWorker) => void,
+  ): void {
+    gatherSnapshots(this.callbacks, scope, this.answering(use), onDumped);
+  }
+
+  private beginEvents(live: boolean, id: number): void {
+    const early = { workers: new Set<OtherWorker>(), lines: [] };
+    [this.live, this.lost, this.early] = [live, 0, early];
+    this.onFollows();
+    const use = (snapshots: Iterable<ResourceSnapshot>): void => {
+      this.early = undefined;
+      this.sendDump(snapshots, id, (snapshot) =>
+        dumpEvents(snapshot)
+          .map((event) => encodeMessage({ type: 'event', seq: 0, event }))
+          .join(''),
+      );
+      this.write(early.lines.join(''));
+      this.allowance = this.backlog + this.outstanding;
+      if (this.lost > 0) this.reportLoss();
+    };
+    this.withSnapshots(undefined, use, (worker) => early.workers.add(worker));
+  }
+
+  private sendJournal(resource: string, id: number): void {
+    const concerned = this.callbacks.others?.concerned(resource) ?? [];
+    const own = (): readonly JournalEntry[] => {
+      if (concerned.length > 0) return [];
+      const devices = [...this.callbacks.snapshots(resource)].flatMap((one) => one.devices);
+      return this.journal.of(
+        resource,
+        devices.map(({ minor }) => minor),
+      );
+    };
+    const answer = this.answering((entries: readonly JournalEntry[]) =>
+      this.send({ type: 'journal', id, entries }),
+    );
+    gather(concerned, (worker) => worker.journal(resource), own, answer);
+  }
+
+  private sendFacts(resource: string | undefined, id: number): void {
+    const { callbacks } = this;
+    gather(
+      callbacks.others?.concerned(resource),
+      (worker) => worker.facts(resource),
+      () => callbacks.facts?.(resource) ?? [],
+      this.answering((all) => this.send({ type: 'facts', id, facts: callbacks.others?.inOrder(all) ?? all })),
+    );
+  }
+
+  private sendOpeners(id: number): void {
+    gather(
+      this.callbacks.others?.concerned(),
+      (worker) => worker.openers(),
+      () => this.callbacks.openers?.() ?? [],
+      this.answering((openers) => this.send({ type: 'openers', id, openers })),
+    );
   }
 
   private inOrder(
@@ -321,23 +400,21 @@ export class Client {
     });
   }
 
-  private sendDiskState(minor: number, id: number): void {
-    for (const { devices } of this.callbacks.snapshots({ minor })) {
-      const device = devices.find((candidate) => candidate.minor === minor);
-      if (device === undefined) continue;
-      this.send({ type: 'disk-state', id, disk: device.info.disk });
-      return;
-    }
-    this.send({ type: 'disk-state', id });
+  private sendDiskState(minor: number, id: number, done: (success: boolean) => void): void {
+    this.withSnapshots({ minor }, (snapshots) => {
+      const device = [...snapshots].flatMap(({ devices }) => devices).find((one) => one.minor === minor);
+      this.send({ type: 'disk-state', id, ...(device && { disk: device.info.disk }) });
+      done(true);
+    });
   }
 
   private sendDump(
-    scope: DumpScope | undefined,
+    snapshots: Iterable<ResourceSnapshot>,
     id: number,
     encode: (snapshot: ResourceSnapshot) => string,
   ): void {
     let piece = '';
-    for (const snapshot of this.callbacks.snapshots(scope)) {
+    for (const snapshot of snapshots) {
       piece += encode(snapshot);
       if (piece.length < PIECE) continue;
       this.write(piece);
@@ -346,24 +423,20 @@ export class Client {
     this.write(piece + encodeMessage({ type: 'dump-end', id }));
   }
 
-  private ask(id: number, request: ControlRequest, done: (success: boolean) => void): void {
-    let answered = false;
+  private ask(
+    { id, request, namespace }: Extract<ClientMessage, { readonly type: 'request' }>,
+    done: (success: boolean) => void,
+  ): void {
     const askedAt = Date.now();
-    this.unanswered += 1;
-    const respond = (reply: ControlReply): void => {
-      if (answered) return;
-      answered = true;
-      this.unanswered -= 1;
+    let answer: ((reply: ControlReply) => void) | undefined = this.answering((reply) => {
+      answer = undefined;
       this.journal.addRequest(request, reply, askedAt);
       this.send({ type: 'reply', id, reply });
       done(isSuccess(reply.code));
-      if (this.waiting.length > 0) setImmediate(() => this.takeUp());
-    };
-    this.callbacks.onRequest(
-      request,
-      respond,
-      this.socket.destroyed ? -1 : this.fd,
-      () => this.socket.destroyed,
-    );
+    });
+    this.callbacks.onRequest(request, (reply) => answer?.(reply), {
+      namespace: () => namespace ?? (this.socket.destroyed ? undefined : (namespaceOfSocket(this.fd) ?? 0)),
+      hasLeft: () => this.socket.destroyed,
+    });
   }
 }

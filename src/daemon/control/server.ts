@@ -13,11 +13,15 @@ import { HostPlace, type KeptPlace } from '../../host-files/host-place';
 import { journalOf } from '../../host-files/journal';
 import { encodeMessage } from '../../channel/message-codec';
 import { Client, type ControlServerCallbacks, type KeptClient } from './served-client';
+import { NEWS } from '../../contract/between-workers';
+import { type OtherWorker } from './other-workers';
 
 export type { ControlServerCallbacks };
 
 export interface ControlServerOptions {
   readonly directory: string;
+  /** Where a further worker has its socket and lock, in place of the run directory. */
+  readonly folder?: string;
   readonly nodeName: string;
   readonly release: string;
   /** Bytes a reader of events may have outstanding before it loses some. Default 4 MiB. */
@@ -58,16 +62,11 @@ export class ControlServer {
     options: ControlServerOptions,
     callbacks: ControlServerCallbacks,
   ): Promise<ControlServer | undefined> {
-    const metricsPlace = readMetricsPlace(process.env);
+    const { directory, folder = directory } = options;
+    const metricsPlace = folder === directory ? readMetricsPlace(process.env) : undefined;
     // No client is accepted in this event-loop iteration.
     const onConnection = (socket: net.Socket, fd: number): void => control?.accept(socket, fd, callbacks);
-    const place = await HostPlace.take(
-      options.directory,
-      options.release,
-      onConnection,
-      options.kept,
-      options.onPlaced,
-    );
+    const place = await HostPlace.take(folder, options.release, onConnection, options.kept, options.onPlaced);
     const control = place && new ControlServer(place, options);
     if (options.held === true) control?.stopAccepting();
     for (const kept of options.kept?.clients ?? []) control?.adopt(kept, callbacks);
@@ -80,14 +79,22 @@ export class ControlServer {
     this.metrics = new MetricsServer({ ...this.options, ...callbacks }, place);
   }
 
-  /** Sends an event to every reader. */
-  publish(event: ControlEvent): void {
+  /** Sends an event to every reader. `from`: it is not this worker's own. */
+  publish(event: ControlEvent, from?: OtherWorker): void {
     this.sequence += 1;
     let line: string | undefined;
     for (const client of this.clients) {
       if (client.follows)
-        client.publish((line ??= encodeMessage({ type: 'event', seq: this.sequence, event })));
+        client.publish((line ??= encodeMessage({ type: 'event', seq: this.sequence, event })), from);
     }
+  }
+  /** Events of another worker were lost: every reader is to ask for a fresh dump. */
+  reportLoss(): void {
+    for (const client of this.clients) client.reportLoss();
+  }
+  tellFirstWorker(news: readonly object[]): void {
+    for (const client of this.clients)
+      if (client.isFirstWorker) client.send({ type: 'worker', id: NEWS, answer: news });
   }
 
   /** Stops listening, tells the clients and removes socket and pid file. */

@@ -2,7 +2,6 @@
  * Disks that are devices of this same host: stacked resources. They are reached within the daemon, without the block
  * device: reading that one here would wait for an answer that only we can give.
  */
-import fs from 'node:fs';
 import {
   type ExportedDevice,
   type IoWaiter,
@@ -19,47 +18,12 @@ import {
   type SeekWaiter,
 } from '../../engine/ports';
 import { giveBack, pooledCopy, pooledMemory } from '../../engine/disk/buffer-pool';
-import { majorOf } from '../block-device/kernel-device';
 import { type InputQueue } from '../network/input-queue';
+import { deviceAt, type OwnDevices } from './device-at';
 
-/** Major number of the kernel module's devices: what has it is none of ours. */
-const KERNEL_MAJOR = 147;
-
-/** Finds the device that a path names. */
-export interface OwnDevices {
-  device(minor: number): ExportedDevice | undefined;
-  devices(): Iterable<ExportedDevice>;
-  /** Where the block devices' nodes are. */
-  readonly nodeDirectory: string;
-}
 interface Held {
   claim: string;
   users: number;
-}
-
-const deviceNumber = (file: string): Promise<number | undefined> =>
-  fs.promises.stat(file).then(
-    (stat) => (stat.isBlockDevice() ? stat.rdev : undefined),
-    () => undefined,
-  );
-
-const BY_RESOURCE = '/dev/drbd/by-res/';
-
-/** The device of this host that `file` is, by its usual names or as the same node. */
-async function ownDeviceAt(file: string, own: OwnDevices): Promise<ExportedDevice | undefined> {
-  const rdev = await deviceNumber(file);
-  if (rdev !== undefined && majorOf(rdev) === KERNEL_MAJOR) return undefined;
-  const minor = /^\/dev\/drbd(\d{1,7})$/.exec(file)?.[1];
-  if (minor !== undefined) return own.device(Number(minor));
-  const byName = file.startsWith(BY_RESOURCE);
-  // Nothing else can be one of ours: no look at all of them for each disk that is opened.
-  if (rdev === undefined && !byName) return undefined;
-  for (const device of [...own.devices()]) {
-    if (byName && file === `${BY_RESOURCE}${device.resourceName}/${device.volume}`) return device;
-    if (rdev !== undefined && (await deviceNumber(`${own.nodeDirectory}/drbd${device.minor}`)) === rdev)
-      return device;
-  }
-  return undefined;
 }
 
 class StackedDisk implements Disk {
@@ -151,12 +115,12 @@ export class StackedDisks implements Disks {
 
   constructor(
     private readonly below: Disks,
-    private readonly own: OwnDevices,
+    private readonly own: OwnDevices<ExportedDevice>,
     private readonly queue: InputQueue,
   ) {}
 
   open(file: string, claim: string, waiter: DiskOpenWaiter): void {
-    void ownDeviceAt(file, this.own).then((device) =>
+    void deviceAt(file, this.own).then((device) =>
       this.queue.input(() => {
         this.ownPaths.delete(file);
         if (device !== undefined) this.ownPaths.set(file, device);

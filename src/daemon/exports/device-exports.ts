@@ -13,8 +13,9 @@ import { type BlockDevices, type InheritedBlockDevice } from '../block-device/bl
 import { AllDevices, SingleDevice } from '../nbd/device-directory';
 import { type KeptSocket, NbdServer } from '../nbd/nbd-server';
 import { type NetworkSettings, warningOf, whyNotServed } from '../nbd/network-settings';
-import { type OwnDevices } from '../disk/stacked-disks';
+import { type OwnDevices } from '../disk/device-at';
 import { type KeptDescriptors } from '../restart/supervisor-link';
+import { inSharedFolder } from '../shared-folders';
 
 /** Milliseconds that the daemon's end waits for requests in flight. Suspended I/O never ends. */
 const LAST_REQUESTS = 2000;
@@ -24,6 +25,15 @@ export const exportSocketName = (minor: number): string => `drbd${minor}.sock`;
 export const listenerName = (minor: number): string => `nbd/${minor}`;
 const linkName = ({ resourceName, volume }: ExportedDevice): string =>
   path.join('by-res', resourceName, `${volume}.sock`);
+
+/** Empty if another worker has just removed the link. */
+function targetOf(link: string): string {
+  try {
+    return fs.readlinkSync(link);
+  } catch {
+    return '';
+  }
+}
 
 interface Export {
   readonly device: ExportedDevice;
@@ -71,7 +81,7 @@ export class DeviceExports implements ExportListener {
   }
 
   /** What is exported, for those of this host that use it as a disk. */
-  ownDevices(nodeDirectory: string): OwnDevices {
+  ownDevices(nodeDirectory: string): OwnDevices<ExportedDevice> {
     return {
       device: (minor) => this.exports.get(minor)?.device,
       devices: () => [...this.exports.values()].map(({ device }) => device),
@@ -79,16 +89,19 @@ export class DeviceExports implements ExportListener {
     };
   }
 
-  /** Removes what an earlier daemon has left, but for what was inherited. */
-  async removeStale(): Promise<void> {
-    for (const name of fs.readdirSync(this.directory)) {
-      const minor = /^drbd(\d+)\.sock$/.exec(name)?.[1];
-      if (minor !== undefined && !this.inherited.has(Number(minor)))
-        fs.rmSync(path.join(this.directory, name), { force: true });
+  /** Removes what an earlier worker has left of these minors, but for what was inherited. */
+  async removeStale(isOurs: (minor: number) => boolean): Promise<void> {
+    const isStale = (socket: string): boolean => {
+      const minor = Number(/(?:^|\/)(?:drbd|backup)(\d+)\.sock$/.exec(socket)?.[1] ?? NaN);
+      return minor >= 0 && isOurs(minor) && !this.inherited.has(minor);
+    };
+    for (const name of fs.readdirSync(this.directory).filter(isStale))
+      fs.rmSync(path.join(this.directory, name), { force: true });
+    for (const name of fs.globSync('by-res/*/*.sock', { cwd: this.directory })) {
+      const link = path.join(this.directory, name);
+      if (isStale(targetOf(link))) this.removeLink(link);
     }
-    if (this.inherited.size === 0)
-      fs.rmSync(path.join(this.directory, 'by-res'), { recursive: true, force: true });
-    await this.blockDevices?.removeStale();
+    await this.blockDevices?.removeStale(isOurs);
   }
 
   onDeviceAppeared(device: ExportedDevice): void {
@@ -108,7 +121,7 @@ export class DeviceExports implements ExportListener {
       if (kept === undefined) server.listenUnix(socketPath(this.directory, name));
       else server.adopt(socketPath(this.directory, name), kept);
       if (server.listener !== undefined) this.kept.keep(listenerName(device.minor), server.listener);
-      fs.mkdirSync(path.dirname(link), { recursive: true, mode: 0o700 });
+      inSharedFolder(() => fs.mkdirSync(path.dirname(link), { recursive: true, mode: 0o700 }));
       const isThere = fs.lstatSync(link, { throwIfNoEntry: false }) !== undefined;
       if (isThere && kept === undefined) fs.rmSync(link, { force: true });
       if (!isThere || kept === undefined) fs.symlinkSync(path.join('..', '..', name), link);
@@ -132,8 +145,11 @@ export class DeviceExports implements ExportListener {
     this.exports.delete(device.minor);
     this.kept.drop(listenerName(device.minor));
     present.server.close();
-    fs.rmSync(present.link, { force: true });
-    for (const folder of [path.dirname(present.link), path.join(this.directory, 'by-res')]) {
+    this.removeLink(present.link);
+  }
+  private removeLink(link: string): void {
+    fs.rmSync(link, { force: true });
+    for (const folder of [path.dirname(link), path.join(this.directory, 'by-res')]) {
       try {
         fs.rmdirSync(folder);
       } catch {

@@ -15,8 +15,8 @@ export class UsermodeHelpers implements Helpers {
   ) {}
 
   /** From now on the program is the one that the parameter's file in this run directory names. */
-  publish(runDirectory: string): void {
-    this.parameter = publishHelper(runDirectory, this.initial);
+  publish(runDirectory: string, isFirstWorker: boolean): void {
+    this.parameter = publishHelper(runDirectory, isFirstWorker ? this.initial : undefined);
   }
   get program(): string {
     return this.parameter() ?? this.initial;

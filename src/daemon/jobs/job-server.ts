@@ -1,7 +1,6 @@
 /** The daemon's end of the socket for long jobs (channel/job-line.ts). */
 import fs from 'node:fs';
 import net from 'node:net';
-import path from 'node:path';
 import { decodeJobRequest } from '../../channel/job-codec';
 import { type JobFailure, JobLine, type JobRequest, jobSocketPath } from '../../channel/job-line';
 import { errorMessage } from '../../program/system-error';
@@ -29,9 +28,6 @@ export interface Job {
 
 /** Undefined if the request begins no job of this kind. */
 export type JobKind = (first: JobRequest, line: JobLine<object>) => Job | undefined;
-
-/** What a worker that has died or was reloaded leaves behind. */
-const STALE_SOCKET = /^(jobs|scrub|backup\d*)\.sock$/;
 
 class Connection {
   readonly line: JobLine<object>;
@@ -87,20 +83,20 @@ export class JobServer {
   private readonly listener: ListeningSocket | undefined;
   private holds = 0;
 
-  /** The daemon holds the lock of the run directory. */
+  /** The worker holds the lock of its `folder`. */
   constructor(
     private readonly context: JobContext,
     kinds: readonly JobKind[],
+    folder = context.directory,
   ) {
-    const { directory, queue, log } = context;
+    const { queue, log } = context;
     const accept = ({ fd }: { readonly fd: number }): void => {
       const one: Connection = new Connection(fd, kinds, queue, () => this.connections.delete(one));
       this.connections.add(one);
     };
     try {
-      for (const name of fs.readdirSync(directory))
-        if (STALE_SOCKET.test(name)) fs.unlinkSync(path.join(directory, name));
-      this.listener = listenPrivately(jobSocketPath(directory), accept);
+      fs.rmSync(jobSocketPath(folder), { force: true });
+      this.listener = listenPrivately(jobSocketPath(folder), accept);
     } catch (error) {
       log.write('error', `drbd: no backup or scrub can run: ${errorMessage(error)}`);
     }

@@ -56,7 +56,7 @@ export function failureOfDisk(records: readonly DiskRecord[], file: string): Dis
 
 export const failureDirectory = (runDirectory: string): string => path.join(runDirectory, 'failures');
 /** Where the daemon is told to look at the files again, or that it has no power any more. */
-export const failureSocket = (runDirectory: string): string => path.join(runDirectory, 'failures.sock');
+export const failureSocket = (workerFolder: string): string => path.join(workerFolder, 'failures.sock');
 /** Where the host's drbd-proxy is told to look again. */
 export const proxyFailureSocket = (runDirectory: string): string => path.join(runDirectory, 'proxy-lab.sock');
 

@@ -40,8 +40,8 @@ export class LabFailures {
   }
 
   /** From now on the lab is heard. Each connection brings one word, and is closed when that is done. */
-  listen(): void {
-    const file = failureSocket(this.runDirectory);
+  listen(workerFolder: string): void {
+    const file = failureSocket(workerFolder);
     fs.rmSync(file, { force: true });
     const server = net.createServer((socket) => {
       socket.on('error', () => undefined);

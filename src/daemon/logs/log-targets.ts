@@ -14,6 +14,7 @@ const IN_MEMORY = [0x01021994, 0x858458f6];
 const STANDARD_ERROR = 2;
 
 const [open, close, write] = [promisify(fs.open), promisify(fs.close), promisify(fs.write)];
+const fstat = promisify(fs.fstat);
 const ignore = (): undefined => undefined;
 
 async function writeSoon(fd: number, text: string): Promise<void> {
@@ -55,7 +56,6 @@ export function standardError(): LogTarget {
 
 export class LogFile implements LogTarget {
   private fd: number | undefined;
-  private size = 0;
   /** A file in memory, as in /run, is written at once: that cannot hang, and needs no thread that a hanging disk may hold. */
   private isInMemory = false;
   private readonly queue = new LineQueue((text) => this.put(text));
@@ -67,7 +67,6 @@ export class LogFile implements LogTarget {
     try {
       this.fd = fs.openSync(this.file, 'a', 0o600);
       const stat = fs.fstatSync(this.fd);
-      this.size = stat.size;
       this.isInMemory = stat.isFile() && IN_MEMORY.includes(fs.statfsSync(this.file).type);
     } catch {
       // A full disk or a missing directory must not stop the daemon.
@@ -85,7 +84,7 @@ export class LogFile implements LogTarget {
   add(text: string): void {
     if (!this.isInMemory) return this.queue.add(text);
     writeNow(this.fd, text);
-    if (this.isFullWith(text)) this.setAsideNow();
+    this.setAsideIfFull();
   }
   written(patience?: number): Promise<void> | undefined {
     return this.queue.written(patience);
@@ -94,29 +93,28 @@ export class LogFile implements LogTarget {
     writeNow(this.fd, this.queue.takeWaiting());
   }
 
-  private isFullWith(text: string): boolean {
-    this.size += Buffer.byteLength(text);
-    return this.size > LARGEST_FILE;
-  }
-  private setAsideNow(): void {
-    if (this.fd !== undefined) fs.closeSync(this.fd);
+  /** All workers of a host append to the file. The first to find it full renames it, and the others open the new one. */
+  private setAsideIfFull(): void {
+    const own = this.fd === undefined ? undefined : fs.fstatSync(this.fd);
+    if (this.fd === undefined || own === undefined || own.size <= LARGEST_FILE) return;
+    fs.closeSync(this.fd);
     this.fd = undefined;
     try {
-      fs.renameSync(this.file, `${this.file}.1`);
+      if (fs.statSync(this.file).ino === own.ino) fs.renameSync(this.file, `${this.file}.1`);
     } catch {
       // Nothing to set aside.
     }
-    this.size = 0;
     this.openNow();
   }
   private async put(text: string): Promise<void> {
     const { fd, file } = this;
     if (fd === undefined) return;
     await writeSoon(fd, text);
-    if (!this.isFullWith(text)) return;
-    await fs.promises.rename(file, `${file}.1`).catch(ignore);
+    const own = await fstat(fd).catch(ignore);
+    if (own === undefined || own.size <= LARGEST_FILE) return;
+    if ((await fs.promises.stat(file).catch(ignore))?.ino === own.ino)
+      await fs.promises.rename(file, `${file}.1`).catch(ignore);
     this.fd = await open(file, 'a', 0o600).catch(ignore);
-    this.size = 0;
     await close(fd).catch(ignore);
   }
 }

@@ -7,9 +7,9 @@ export const helperParameterPath = (runDirectory: string): string =>
   path.join(runDirectory, 'usermode_helper');
 
 /** Writes `program` there. The result gives what the file says now; undefined if it is empty or gone. */
-export function publishHelper(runDirectory: string, program: string): () => string | undefined {
+export function publishHelper(runDirectory: string, program: string | undefined): () => string | undefined {
   const file = helperParameterPath(runDirectory);
-  writeWhole(file, `${program}\n`);
+  if (program !== undefined) writeWhole(file, `${program}\n`);
   return () => {
     try {
       return fs.readFileSync(file, 'utf8').trim() || undefined;

@@ -1,7 +1,7 @@
 /** Network namespaces that root has given a name, as `ip netns` and container networks do. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { namespaceOfSocket, OWN_NETWORK_NAMESPACE } from '../../system/network-namespaces';
+import { OWN_NETWORK_NAMESPACE } from '../../system/network-namespaces';
 
 const NAMES = '/run/netns';
 
@@ -31,13 +31,9 @@ export function namedNamespaces(): readonly NamedNamespace[] {
   });
 }
 
-/** Where the client of an accepted unix socket is; undefined: with us, or in none of `candidates`. */
-export function namespaceOfClient(
-  descriptor: number,
+/** The one with this inode; undefined if that is our own, or none of `candidates`. */
+export const namespaceAmong = (
   candidates: readonly NamedNamespace[],
-): NamedNamespace | undefined {
-  const found = namespaceOfSocket(descriptor);
-  return found === inodeOf(OWN_NETWORK_NAMESPACE)
-    ? undefined
-    : candidates.find(({ inode }) => inode === found);
-}
+  found: number,
+): NamedNamespace | undefined =>
+  found === inodeOf(OWN_NETWORK_NAMESPACE) ? undefined : candidates.find(({ inode }) => inode === found);

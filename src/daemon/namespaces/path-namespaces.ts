@@ -8,7 +8,8 @@ import { type Host } from '../../engine/host';
 import { type Connection, type Resource } from '../../engine/model/objects';
 import { type Endpoint } from '../../engine/ports';
 import { logLine } from '../../engine/model/object-log';
-import { type NamedNamespace, namedNamespaces, namespaceOfClient, stillExists } from './named-namespace';
+import { type NamedNamespace, namedNamespaces, namespaceAmong, stillExists } from './named-namespace';
+import { type Caller } from '../control/served-client';
 
 /** Milliseconds between two looks whether the namespaces that are used still exist. */
 const LOOK = 500;
@@ -18,6 +19,12 @@ const keyOf = ({ host, port }: Endpoint): string => `${plainHost(host)} ${port}`
 const isOurs = (host: string): boolean =>
   /^(127\.|0\.0\.0\.0$|::1?$)/.test(host) ||
   Object.values(os.networkInterfaces()).some((all) => all?.some(({ address }) => address === host));
+
+/** The namespaces that a new path may be in, besides the daemon's own. */
+export function foreignNamespaces({ local }: ChangePath): readonly NamedNamespace[] {
+  const named = namedNamespaces();
+  return named.length > 0 && !isOurs(plainHost(local.host)) ? named : [];
+}
 
 export type KeptNamespace = readonly [localEndpoint: string, namespace: NamedNamespace];
 
@@ -44,12 +51,11 @@ export class PathNamespaces {
     for (const [key, namespace] of kept) this.assign(key, namespace);
   }
 
-  /** `client`: descriptor of the connection by which it was asked for. */
-  newPath(request: ChangePath, client: number, respond: Respond): void {
-    const named = namedNamespaces();
-    const isForeign = named.length > 0 && !isOurs(plainHost(request.local.host));
-    if (isForeign && client < 0) return respond(refuse(ErrorCode.InvalidRequest, 'the caller has left'));
-    const namespace = isForeign ? namespaceOfClient(client, named) : undefined;
+  newPath(request: ChangePath, caller: Caller, respond: Respond): void {
+    const named = foreignNamespaces(request);
+    const inode = named.length > 0 ? caller.namespace() : 0;
+    if (inode === undefined) return respond(refuse(ErrorCode.InvalidRequest, 'the caller has left'));
+    const namespace = namespaceAmong(named, inode);
     if (this.tiedTo(request).some((local) => this.namespaceOf(local)?.inode !== namespace?.inode))
       return respond(
         refuse(ErrorCode.InvalidRequest, 'connection already assigned to a different network namespace'),

@@ -18,6 +18,7 @@ Environment (all variables are in drbdd(8)):
   UDRBD_NBD_TLS_PSK           file with pre-shared keys: require TLS there
   UDRBD_USERMODE_HELPER       program that runs handlers, or "disabled"
   UDRBD_MAX_PARALLEL_RESYNCS  devices that may resync at once (default 0: all)
+  UDRBD_WORKERS               most worker processes (default: one for each CPU)
   UDRBD_RESIDENT              no: start no process to speed up commands
   UDRBD_RESTART_WAIT          seconds that I/O waits after a crash (default 20)
   UDRBD_STOP_WAIT             seconds to wait for devices in use (default 60)

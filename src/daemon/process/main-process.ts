@@ -7,7 +7,7 @@ import { connectForMessages } from '../../system/message-socket';
 import { supervisorCommand } from '../restart/own-programs';
 import { SUPERVISOR_START, type SupervisorStart } from '../supervisor/messages';
 
-function hasSupervisor(directory: string): boolean {
+export function hasSupervisor(directory: string): boolean {
   try {
     fs.closeSync(connectForMessages(supervisorSocketPath(directory), 'now'));
     return true;

@@ -3,11 +3,15 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { LEAST_SHARE, MemoryBudget } from '../../engine/memory-budget';
+import { allWorkerFolders } from '../../host-files/worker-files';
 
 const MiB = 1024 * 1024;
 const [SMALLEST_BUDGET, LARGEST_BUDGET] = [16 * MiB, 128 * MiB];
 /** Milliseconds between two looks at the limit. */
 const LOOK = 10_000;
+
+/** That share the host's memory. */
+let workers = 1;
 
 type Read = (file: string) => string;
 function readIfThere(file: string): string {
@@ -37,28 +41,31 @@ function limitOfCgroupV2(read: Read): number {
   return Math.min(...limits.map((file) => Number(read(file)) || Infinity));
 }
 
-const memoryOfHost = (read: Read = readIfThere, machine = os.totalmem()): number =>
+export const memoryOfHost = (read: Read = readIfThere, machine = os.totalmem()): number =>
   Math.min(machine, limitOfCgroupV1(read), limitOfCgroupV2(read));
 
 /**
  * Bytes in the largest read or write of the `count`th block device. A front end learns a request's size only when it has taken it, and may
  * always take one. So where many devices share little memory, the kernel has to split their requests.
  */
-export function largestTransfer(count: number, memory = memoryOfHost()): number {
+export function largestTransfer(count: number, memory = memoryOfHost() / workers): number {
   return Math.min(Math.max(2 ** Math.floor(Math.log2(memory / 32 / count)), LEAST_SHARE), MiB);
 }
 
-/** An eighth of the memory: data in flight are copied for the disk and for the socket, and the rest of the daemon needs room, too. */
+/** An eighth of this worker's part of the memory: data in flight are copied for the disk and for the socket, and the rest of the daemon needs room, too. */
 export function budgetOfHost(read: Read = readIfThere, machine = os.totalmem()): number {
-  const memory = memoryOfHost(read, machine);
+  const memory = memoryOfHost(read, machine) / workers;
   return Math.floor(Math.min(Math.max(memory / 8, SMALLEST_BUDGET), LARGEST_BUDGET));
 }
 
-/** Of the daemon. */
+/** Of this worker. */
 export const hostMemory = new MemoryBudget(LARGEST_BUDGET);
 
-export function followMemoryLimit(): void {
-  const look = (): void => void (hostMemory.limit = budgetOfHost());
+export function followMemoryLimit(runDirectory: string): void {
+  const look = (): void => {
+    workers = allWorkerFolders(runDirectory).length;
+    hostMemory.limit = budgetOfHost();
+  };
   look();
   setInterval(look, LOOK).unref();
 }

@@ -24,6 +24,8 @@ export interface Inheritance {
   readonly control: KeptControl;
   readonly disks: readonly KeptDisk[];
   readonly supervisor?: number | undefined;
+  /** What went wrong in the further workers, for the answer to the reload. */
+  readonly problems?: readonly string[];
 }
 export interface Predecessor {
   /** After a reload. */

@@ -26,6 +26,10 @@ export function settingsWords(env: NodeJS.ProcessEnv): readonly string[] {
   return ['--settings', JSON.stringify(settingsIn(env))];
 }
 
+/** Those that `settingsWords` has put into a command. */
+export const settingsOf = (command: readonly string[]): Settings =>
+  command.includes('--settings') ? JSON.parse(command[command.indexOf('--settings') + 1] ?? '{}') : {};
+
 /** Replaces those of `env`. Throws ControlError. */
 export function applySettings(text: string, env: NodeJS.ProcessEnv, isTrial: boolean): void {
   const wanted = JSON.parse(text) as Settings;

@@ -13,6 +13,7 @@ import { type SupervisorLink } from './supervisor-link';
 
 export interface Parts {
   readonly directory: string;
+  readonly worker: number;
   readonly host: Host;
   readonly queue: InputQueue;
   readonly log: DaemonLog;

@@ -10,7 +10,11 @@ import { HandOver, reloadObstacle } from './hand-over';
 import { become, type Inheritance } from './inheritance';
 import { atMost, type Parts } from './parts';
 import { type FormerHost, readRemains, Records } from './records';
-import { Restore } from './restore';
+import { namesOf, Restore } from './restore';
+import { minorsOfWorker, workerFolder } from '../../host-files/worker-files';
+import { settingForOneWorker } from '../workers/worker-count';
+import { type Workers } from '../workers/workers';
+import { settingsOf } from './new-settings';
 
 /** Seconds for which I/O waits for the next daemon, unless UDRBD_RESTART_WAIT says otherwise. */
 const [USUAL_WAIT, LONGEST_WAIT] = [20, 3_600];
@@ -45,6 +49,7 @@ export interface RestartSettings {
   readonly environment: NodeJS.ProcessEnv;
 }
 
+const NOT_RELOADED = /^Not reloaded[^:]*: /;
 const refused = (...infoTexts: string[]): ControlReply => ({ code: ErrorCode.InvalidRequest, infoTexts });
 
 export class Restarts {
@@ -52,13 +57,18 @@ export class Restarts {
   private busy: string | undefined = 'the daemon is still starting';
   private reloading: Promise<unknown> | undefined;
   private restore: Restore | undefined;
+  /** The minors that the worker before this one had. */
+  private readonly isOurs: (minor: number) => boolean;
   private isEnding = false;
   private starterLeft = (): void => undefined;
 
   constructor(
     private readonly parts: Parts,
     private readonly settings: RestartSettings,
+    /** Undefined in a further worker. */
+    private readonly workers: Workers | undefined,
   ) {
+    this.isOurs = minorsOfWorker(parts.directory, parts.worker);
     this.records = settings.wait > 0 ? new Records(parts) : undefined;
   }
 
@@ -73,8 +83,9 @@ export class Restarts {
     // Before any handler: the former release's supervisor would run it with its own Node, which may be too old.
     if (inheritance.supervisor !== undefined) supervisor.replaceSupervisor();
     exports.inherit(inheritance.exports);
-    await exports.removeStale();
-    void this.afterReload({ ...inheritance, bitmaps: new Map() }).then((problems) => {
+    await exports.removeStale(this.isOurs);
+    void this.afterReload({ ...inheritance, bitmaps: new Map() }).then((own) => {
+      const problems = [...own, ...(inheritance.problems ?? [])];
       control.answerReload(
         problems.length === 0 ? { code: ErrorCode.NoError, infoTexts: [] } : refused(...problems),
       );
@@ -89,12 +100,12 @@ export class Restarts {
   }
 
   private async afterCrash(former: FormerHost, left: number): Promise<void> {
-    const { exports, control, log, directory } = this.parts;
+    const { exports, control, log, directory, worker } = this.parts;
     const count = former.records.length;
-    if (count === 0) noteBroughtBack(directory, []);
+    if (count === 0) noteBroughtBack(workerFolder(directory, worker), []);
     exports.inherit(former.exports);
     const restore = this.watch(former, 'crash', left);
-    await exports.removeStale();
+    await exports.removeStale(this.isOurs);
     if (count > 0) log.write('notice', `drbdd brings back ${count} resources of a daemon that died`);
     if (this.settings.startedByCommand && count > 0) {
       control.release();
@@ -102,6 +113,7 @@ export class Restarts {
     }
     const finished = this.finish(restore, left);
     await atMost(COMMANDS_WAIT, count === 0 ? finished : restore.whenAttached());
+    await restore.whenCreated;
     control.release();
   }
   private async afterReload(former: FormerHost): Promise<readonly string[]> {
@@ -110,6 +122,7 @@ export class Restarts {
     const finished = this.finish(restore, RELOAD_PATIENCE);
     // A cluster manager must not see a Primary on its way back as one without quorum.
     await atMost(COMMANDS_WAIT, finished);
+    await restore.whenCreated;
     await blockDevices?.settled();
     exports.release();
     control.release();
@@ -124,6 +137,7 @@ export class Restarts {
   private watch(former: FormerHost, after: 'reload' | 'crash', patience: number): Restore {
     const restore = new Restore(this.parts, former, after, performance.now() + patience);
     this.restore = restore;
+    this.workers?.expectOwn(namesOf(former.records));
     const { records } = this;
     if (records === undefined) return restore;
     records.isFrozen = false;
@@ -165,19 +179,44 @@ export class Restarts {
     const { parts } = this;
     const obstacle = reloadObstacle(parts);
     if (obstacle?.isWorthWaiting === false) return [obstacle.reason];
-    const failure = await parts.supervisor.services.whyItDoesNotStart(command).catch(errorMessage);
-    if (failure !== undefined) return [`${command.join(' ')} does not start: ${failure}`];
+    const { refusal: first, problems } = await this.reloadOthers(command);
+    if (first !== undefined) return [first, ...problems];
     for (const deadline = performance.now() + TURN_PATIENCE; ; await pause(TRY_AGAIN * Math.random())) {
       const handOver = new HandOver(parts, this.records);
       const refusal = await handOver.prepare();
-      if (refusal === undefined && !this.isEnding) return this.handOver(handOver, command);
+      if (refusal === undefined && !this.isEnding) {
+        const work = (): Promise<readonly string[]> => this.handOver(handOver, command, problems);
+        return this.workers?.whileHandingOver(work) ?? work();
+      }
       await handOver.undo();
       if (refusal === undefined || this.isEnding) return ['the daemon ends'];
       if (!refusal.isWorthWaiting || performance.now() > deadline) return [refusal.reason];
     }
   }
+  /** The first worker goes last: as long as it shows the old release, the reload is not complete. */
+  private async reloadOthers(
+    command: readonly string[],
+  ): Promise<{ readonly refusal: string | undefined; readonly problems: readonly string[] }> {
+    const { workers, parts } = this;
+    if (workers === undefined) return { refusal: undefined, problems: [] };
+    const setting = workers.isSingle ? undefined : settingForOneWorker(settingsOf(command));
+    if (setting !== undefined) {
+      const refusal = `${setting} needs a daemon with one worker. Take all resources down, then restart the daemon`;
+      return { refusal, problems: [] };
+    }
+    const failure = await parts.supervisor.services.whyItDoesNotStart(command).catch(errorMessage);
+    if (failure !== undefined)
+      return { refusal: `${command.join(' ')} does not start: ${failure}`, problems: [] };
+    const texts = (await workers.reload(command)).flatMap(({ infoTexts }) => infoTexts);
+    const refusal = texts.find((text) => NOT_RELOADED.test(text))?.replace(NOT_RELOADED, '');
+    return { refusal, problems: texts.filter((text) => !NOT_RELOADED.test(text)) };
+  }
   /** Where a step fails, this daemon takes everything back as the next one would have. */
-  private async handOver(handOver: HandOver, command: readonly string[]): Promise<readonly string[]> {
+  private async handOver(
+    handOver: HandOver,
+    command: readonly string[],
+    problems: readonly string[],
+  ): Promise<readonly string[]> {
     const { parts, settings } = this;
     parts.log.write('notice', `drbdd hands over to ${command.join(' ')}`);
     if (this.records !== undefined) this.records.isFrozen = true;
@@ -192,6 +231,7 @@ export class Restarts {
           records,
           exports,
           disks,
+          problems,
           ...descriptors,
         });
       }

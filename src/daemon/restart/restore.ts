@@ -43,6 +43,9 @@ export class Restore {
   private readonly attached = new Milestones<void>();
   /** With the reason if its users get errors. */
   private readonly served = new Milestones<string | undefined>();
+  private readonly created = Promise.withResolvers<void>();
+  /** From then on a dump shows every resource. */
+  readonly whenCreated = this.created.promise;
   readonly problems: string[] = [];
 
   /** From now on the resources are watched, whoever sets them up. `deadline`: of performance.now(). */
@@ -86,6 +89,7 @@ export class Restore {
       namespaces.inherit(record.namespaces);
       if (!existing.has(name)) this.complain(name, refusals);
     }
+    this.created.resolve();
     void this.attached.reached(namesOf(records)).then(forgetDisks);
     const open = records.filter(({ snapshot }) => isOpen(snapshot));
     const headStart = atMost(HEAD_START, this.attached.reached(namesOf(open)));

@@ -16,6 +16,7 @@ import {
 } from '../supervisor/messages';
 import { type Services } from '../supervisor/services';
 import { supervisorCommand } from './own-programs';
+import { FIRST_WORKER, workerFolder } from '../../host-files/worker-files';
 
 /** Milliseconds: that a supervisor is waited for where the worker can do without, and at most between two starts of one. */
 const [PATIENCE, LONGEST_PAUSE] = [5_000, 10_000];
@@ -66,15 +67,20 @@ export class SupervisorLink implements KeptDescriptors {
 
   constructor(
     private readonly directory: string,
+    private readonly worker: number,
     private readonly settings: WorkerSettings,
     private readonly log: Log,
   ) {}
+
+  private get socket(): string {
+    return supervisorSocketPath(workerFolder(this.directory, this.worker));
+  }
 
   /** Only with the lock of the run directory. `inherited`: the descriptor of the connection, after a reload. */
   async connect(inherited: number | undefined): Promise<Remains> {
     process.on('SIGCHLD', reapAll);
     reapAll();
-    fs.rmSync(noRestartFile(this.directory), { force: true });
+    if (this.worker === FIRST_WORKER) fs.rmSync(noRestartFile(this.directory), { force: true });
     const remains = { texts: new Map<string, string>(), descriptors: new Map<string, number>(), left: 0 };
     const fd = inherited ?? this.findSupervisor();
     if (fd === undefined) this.startSupervisor();
@@ -98,18 +104,21 @@ export class SupervisorLink implements KeptDescriptors {
   }
   private findSupervisor(): number | undefined {
     try {
-      return connectForMessages(supervisorSocketPath(this.directory), 'now');
+      return connectForMessages(this.socket, 'now');
     } catch {
       return undefined;
     }
   }
   private startSupervisor(): void {
-    const file = supervisorSocketPath(this.directory);
+    const file = this.socket;
     let listening: number | undefined;
     try {
       fs.rmSync(file, { force: true });
       listening = listenForMessages(file);
-      const start = { UDRBD_RUN_DIR: this.directory, [SUPERVISOR_START]: JSON.stringify({ listening }) };
+      const start = {
+        UDRBD_RUN_DIR: this.directory,
+        [SUPERVISOR_START]: JSON.stringify({ listening, worker: this.worker }),
+      };
       startProgram(supervisorCommand(), { ...this.settings.environment, ...start }, [listening]);
       this.use(connectForMessages(file, 'now'));
     } catch (error) {
@@ -218,6 +227,6 @@ export class SupervisorLink implements KeptDescriptors {
   async dismiss(): Promise<void> {
     for (const name of this.things.keys()) this.drop(name);
     await this.heard();
-    fs.rmSync(supervisorSocketPath(this.directory), { force: true });
+    fs.rmSync(this.socket, { force: true });
   }
 }

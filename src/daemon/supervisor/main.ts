@@ -7,6 +7,7 @@ import { enlargeThreadPool } from '../disk/thread-share';
 import { allowOomKill } from '../process/memory-protection';
 import { SUPERVISOR_START, type SupervisorStart } from './messages';
 import { Supervisor } from './supervisor';
+import { FIRST_WORKER, workerFolder } from '../../host-files/worker-files';
 
 /** Node collects only the children that it has started itself, not those of the program that this process was before. */
 function reapFormerChildren(): void {
@@ -29,7 +30,7 @@ function reapFormerChildren(): void {
 const start = JSON.parse(process.env[SUPERVISOR_START] ?? '{}') as SupervisorStart;
 delete process.env[SUPERVISOR_START];
 const directory = runDirectoryPath(process.env);
-process.title = `udrbd-supervisor ${directory}`;
+process.title = `udrbd-supervisor ${workerFolder(directory, start.worker ?? FIRST_WORKER)}`;
 process.umask(0o077);
 if (start.isMainProcess !== true) leaveSession();
 if (start.listening !== undefined) closeOnExec([start.listening], true);

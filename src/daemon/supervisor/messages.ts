@@ -13,6 +13,8 @@ export interface SupervisorStart {
   /** It is the process that a service manager or a container has started, and begins by running this as its worker. */
   readonly firstWorker?: readonly string[];
   readonly isMainProcess?: boolean;
+  /** The number of its worker, if that is not the first. */
+  readonly worker?: number;
 }
 
 /** What a supervisor leaves to the program that it becomes. */

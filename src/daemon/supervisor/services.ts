@@ -20,13 +20,14 @@ import { ResidentTools } from '../process/resident-tools';
 import { notify } from '../process/service-manager';
 import { whyItDoesNotStart } from '../restart/trial-start';
 import { openerSearch } from './opener-search';
+import { FIRST_WORKER } from '../../host-files/worker-files';
 
 /** `environment`: the worker's. */
-export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.ProcessEnv) {
+export function createServices({ NOTIFY_SOCKET, ...environment }: NodeJS.ProcessEnv, worker: number) {
   const directory = runDirectoryPath(environment);
   const own = ownHelper(directory, environment);
   const handlers = new HandlerPrograms(environment.UDRBD_USERMODE_HELPER === undefined ? own : undefined);
-  const hasResident = own !== undefined && environment.UDRBD_RESIDENT !== 'no';
+  const hasResident = worker === FIRST_WORKER && own !== undefined && environment.UDRBD_RESIDENT !== 'no';
   const resident = hasResident ? new ResidentTools(own.launcher, directory, environment) : undefined;
   const unmounts = new ShutdownUnmounts();
   return {

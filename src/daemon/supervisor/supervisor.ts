@@ -1,4 +1,4 @@
-/** The supervisor of a host: it holds what must outlive a crash of the worker, starts the next worker, and does the worker's errands. */
+/** The supervisor of a worker: it holds what must outlive a crash of the worker, starts the next worker, and does the worker's errands. */
 import fs from 'node:fs';
 import { noteBroughtBack } from '../../host-files/brought-back';
 import { lockNow } from '../../host-files/file-lock';
@@ -24,6 +24,8 @@ import {
   type WorkerSettings,
 } from './messages';
 import { createServices } from './services';
+import { FIRST_WORKER, furtherWorkers, minorsOfWorker, workerFolder } from '../../host-files/worker-files';
+import { sendSignal } from '../process/stop-signals';
 
 /** Milliseconds: between two starts of a worker at least, and that the first worker has to report. */
 const [START_AGAIN, FIRST_WORD] = [500, 60_000];
@@ -33,6 +35,8 @@ type Link = Channel<ToSupervisor, ToWorker>;
 export class Supervisor {
   private readonly kept = new KeptThings();
   private readonly isMainProcess: boolean;
+  private readonly worker: number;
+  private readonly folder: string;
   private listening: number;
   private link: Link | undefined;
   private settings: WorkerSettings | undefined;
@@ -51,6 +55,8 @@ export class Supervisor {
     start: SupervisorStart,
   ) {
     this.isMainProcess = start.isMainProcess === true;
+    this.worker = start.worker ?? FIRST_WORKER;
+    this.folder = workerFolder(directory, this.worker);
     this.listening = this.listen(start.listening);
     if (start.state !== undefined) this.goOnFrom(start.state);
     else if (start.firstWorker !== undefined) this.startWorker(start.firstWorker, process.env);
@@ -58,7 +64,7 @@ export class Supervisor {
   }
 
   private listen(inherited?: number): number {
-    const file = supervisorSocketPath(this.directory);
+    const file = supervisorSocketPath(this.folder);
     if (inherited === undefined) fs.rmSync(file, { force: true });
     const fd = inherited ?? listenForMessages(file);
     watchDescriptor(fd, () => {
@@ -116,7 +122,7 @@ export class Supervisor {
     this.starting = undefined;
     this.status = undefined;
     if (JSON.stringify(settings.environment) !== JSON.stringify(this.settings?.environment))
-      this.services = createServices(settings.environment);
+      this.services = createServices(settings.environment, this.worker);
     const left = this.deadline === undefined ? settings.wait : this.deadline - performance.now();
     this.settings = settings;
     for (const { kept, fd } of this.kept.all()) link.send(kept, fd);
@@ -130,7 +136,9 @@ export class Supervisor {
     if (this.status !== undefined || settings === undefined) return this.leave(this.status ?? 1);
     const staysDead = !fs.existsSync(directory) || fs.existsSync(noRestartFile(directory));
     if (staysDead) kept.dropUnused();
-    const isWanted = kept.resources.length > 0 || (this.isMainProcess && !staysDead && settings.wait > 0);
+    const servesOthers =
+      this.isMainProcess || (this.worker === FIRST_WORKER && furtherWorkers(directory).length > 0);
+    const isWanted = kept.resources.length > 0 || (servesOthers && !staysDead && settings.wait > 0);
     if (!isWanted) return this.leave(1);
     this.deadline ??= performance.now() + settings.wait;
     clearTimeout(this.timer);
@@ -146,7 +154,9 @@ export class Supervisor {
   /** Makes I/O fail on the ublk devices that are not kept; undefined if there are none. */
   private failDropped(): Promise<unknown> | undefined {
     const devices = this.settings?.deviceDirectory;
-    const isKept = (minor: number): boolean => this.kept.descriptor(keptName(minor)) !== undefined;
+    const isOurs = minorsOfWorker(this.directory, this.worker);
+    const isKept = (minor: number): boolean =>
+      !isOurs(minor) || this.kept.descriptor(keptName(minor)) !== undefined;
     return devices === undefined ? undefined : removeUblkDevices(this.directory, devices, isKept);
   }
   private leave(status: number): void {
@@ -158,14 +168,14 @@ export class Supervisor {
 
   private noteBroughtBack(): void {
     try {
-      noteBroughtBack(this.directory, this.kept.resources);
+      noteBroughtBack(this.folder, this.kept.resources);
     } catch (error) {
       process.stderr.write(`udrbd-supervisor: ${errorMessage(error)}\n`);
     }
   }
 
   private startWorker(command: readonly string[], environment: NodeJS.ProcessEnv): void {
-    if (!fs.existsSync(supervisorSocketPath(this.directory))) this.listening = this.listen();
+    if (!fs.existsSync(supervisorSocketPath(this.folder))) this.listening = this.listen();
     const place = PLACE.flatMap((name) => this.kept.descriptor(name) ?? []);
     this.lastStart = performance.now();
     const child = startProgram(command, {
@@ -201,11 +211,16 @@ export class Supervisor {
     this.starting = undefined;
     this.kept.dropAll();
     try {
-      const isAlone = lockNow(fs.openSync(directory, 'r')) === 'locked';
+      const isAlone = lockNow(fs.openSync(this.folder, 'r')) === 'locked';
       if (isAlone && settings?.deviceDirectory !== undefined)
-        await removeStaleDevices(directory, settings.deviceDirectory);
+        await removeStaleDevices(
+          directory,
+          settings.deviceDirectory,
+          [],
+          minorsOfWorker(directory, this.worker),
+        );
     } catch (error) {
-      if (fs.existsSync(directory)) process.stderr.write(`udrbd-supervisor: ${errorMessage(error)}\n`);
+      if (fs.existsSync(this.folder)) process.stderr.write(`udrbd-supervisor: ${errorMessage(error)}\n`);
     }
     this.exit(this.status ?? 1);
   }
@@ -216,11 +231,11 @@ export class Supervisor {
   }
 
   private become(command: readonly string[], link: Link): void {
-    const { settings, listening, isMainProcess } = this;
+    const { settings, listening, isMainProcess, worker } = this;
     if (settings === undefined) return;
     const state: SupervisorState = { link: link.fd, settings, things: [...this.kept.all()] };
     const file = memoryFile(JSON.stringify(state));
-    const start: SupervisorStart = { listening, state: file, isMainProcess };
+    const start: SupervisorStart = { listening, state: file, isMainProcess, worker };
     try {
       const env = { ...process.env, [SUPERVISOR_START]: JSON.stringify(start) };
       replaceProgram(command, env, [listening, file, ...descriptorsOf(state)]);
@@ -235,7 +250,7 @@ export class Supervisor {
     closeOnExec(descriptorsOf(state), true);
     for (const { kept, fd } of state.things) this.kept.keep(kept, fd);
     this.settings = state.settings;
-    this.services = createServices(state.settings.environment);
+    this.services = createServices(state.settings.environment, this.worker);
     this.link = this.channelOf(state.link);
   }
 }
@@ -244,11 +259,3 @@ const descriptorsOf = ({ link, things }: SupervisorState): number[] => [
   link,
   ...things.flatMap(({ fd }) => fd ?? []),
 ];
-
-function sendSignal(pid: number, signal: NodeJS.Signals): void {
-  try {
-    process.kill(pid, signal);
-  } catch {
-    // It has just ended.
-  }
-}

@@ -58,6 +58,8 @@ export class HostVotes implements StoredVotes {
     private readonly host: () => Pick<Host, 'resources' | 'snapshots'>,
     private readonly queue: Pick<InputQueue, 'input'>,
     log: Log,
+    /** Whether any worker of the host has that resource. */
+    private readonly isUp: (resource: string) => boolean = () => false,
   ) {
     this.peers = new EncryptedPeerFiles(folder, (text) => log.write('warning', text));
     this.votes = new VoteStore(voteFolder(folder), (problem) =>
@@ -97,13 +99,21 @@ export class HostVotes implements StoredVotes {
   attend(request: ControlRequest, respond: Respond, ask: (answer: Respond) => void): void {
     const after = (work: Promise<unknown> | undefined, go: () => void): void =>
       work === undefined ? go() : void this.votes.briefly(work).then(go);
-    const isNew = request.command === 'new-resource' && !this.host().resources.has(request.resource);
     const released = this.release(request);
-    after(isNew ? this.votes.reread(request.resource) : undefined, () =>
+    after(this.reread(request), () =>
       ask((reply) =>
         after(request.command === 'rename-resource' ? this.renaming : released, () => respond(reply)),
       ),
     );
+  }
+  private reread(request: ControlRequest): Promise<void> | undefined {
+    if (request.command !== 'new-resource' && request.command !== 'new-minor') return undefined;
+    const resource = this.host().resources.get(request.resource);
+    if (request.command === 'new-resource') return resource ? undefined : this.votes.reread(request.resource);
+    const isNew = resource !== undefined && resource.volume(request.volume) === undefined;
+    return isNew && !this.votes.get(request.resource, request.volume)
+      ? this.votes.reread(request.resource, request.volume)
+      : undefined;
   }
   private release(request: ControlRequest): Promise<unknown> | undefined {
     const { command } = request;
@@ -133,9 +143,12 @@ export class HostVotes implements StoredVotes {
   async sweep(now: number): Promise<void> {
     const isGone = ({ resource, volume, releasedAt = Infinity }: Vote): boolean =>
       now - releasedAt >= KEPT_FOR && this.host().resources.get(resource)?.volume(volume) === undefined;
-    for (const { resource, volume, disk } of this.votes.all.filter(isGone))
-      if (disk === undefined || !(await exists(disk)))
-        await this.votes.change(resource, volume, (vote) => (vote && isGone(vote) ? undefined : vote));
+    for (const { resource, volume, disk } of this.votes.all.filter(isGone)) {
+      if (disk !== undefined && (await exists(disk))) continue;
+      if (!this.host().resources.has(resource) && this.isUp(resource)) continue;
+      await this.votes.reread(resource, volume);
+      await this.votes.change(resource, volume, (vote) => (vote && isGone(vote) ? undefined : vote));
+    }
   }
 
   readonly onEvent = (event: ControlEvent): void => {

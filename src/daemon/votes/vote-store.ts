@@ -76,14 +76,16 @@ export class VoteStore {
       this.isLoaded = this.folderProblem === undefined;
     });
   }
-  /** Commands remove and change files behind the daemon's back. Undefined if there is nothing to wait for. */
-  reread(resource: string): Promise<void> | undefined {
+  /** Commands and other workers change files behind this one's back. Undefined if there is nothing to wait for. */
+  reread(resource: string, volume?: number): Promise<void> | undefined {
     if (this.hangs !== undefined) return undefined;
     if (!this.isLoaded) return this.load();
-    const volumes = this.all.filter((vote) => vote.resource === resource).map(({ volume }) => volume);
+    const known = (): number[] =>
+      this.all.filter((vote) => vote.resource === resource).map((vote) => vote.volume);
+    const volumes = volume === undefined ? known() : [volume];
     if (volumes.length === 0) return undefined;
     return this.reading(async () => {
-      for (const volume of volumes) await this.readFile(voteFileName(resource, volume));
+      for (const one of volumes) await this.readFile(voteFileName(resource, one));
     });
   }
   private reading(work: () => Promise<void>): Promise<void> {

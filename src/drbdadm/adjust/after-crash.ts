@@ -7,11 +7,16 @@ import { ownTool } from '../back-ends/own-tools';
 import { type CommandLine } from '../command-line/command-line';
 import { type Plan } from '../planning/plan';
 import { type DrbdadmIo } from '../run';
+import { furtherWorkers } from '../../host-files/worker-files';
 
 /** A worker that has just been killed may not have been missed yet: the list is complete when one answers. */
 async function untilAnswered(io: DrbdadmIo, seconds: number): Promise<void> {
   const quiet = { stdout: () => undefined, stderr: () => undefined, env: io.env, programName: 'drbdsetup' };
-  const asked = ownTool('drbdsetup', io.env.PATH, io.ownDirectory)?.(['show', 'no resource'], quiet);
+  const asked = ownTool(
+    'drbdsetup',
+    io.env.PATH,
+    io.ownDirectory,
+  )?.(['show', ...(furtherWorkers(runDirectoryPath(io.env)).length > 0 ? [] : ['no resource'])], quiet);
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise(
     (resolve) => (timer = seconds > 0 ? setTimeout(resolve, seconds * 1000) : undefined),

@@ -76,7 +76,7 @@ export function changeDiskOptions(device: Device, request: ChangeDiskOptions, an
   changeOptionsOfDisk(device, options);
   device.backing.activityLog.resize(options.alExtents);
   recomputeWriteOrdering(device.resource);
-  reconsiderResyncAfter(device);
+  reconsiderResyncAfter(device.resource.host);
   reconsiderActivityLog(device, (error) => {
     if (error !== 0) return answer(NOT_STORED);
     if (!getsBitmap) return answer(OK);

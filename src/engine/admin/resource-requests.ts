@@ -53,11 +53,14 @@ export function changeResourceOptions(
   answer(OK);
 }
 
+/** DRBD adds this text to every refusal (drbdsetup.md 12). */
+export const cannotRename = (newName: string): string =>
+  `Cannot rename to ${newName}: a resource with that name already exists\n`;
+
 export function renameResource(resource: Resource, request: RenameResource, answer: Answer): void {
   const { host } = resource;
   const { newName } = request;
-  // DRBD adds this text to every refusal (drbdsetup.md 12).
-  const text = `Cannot rename to ${newName}: a resource with that name already exists\n`;
+  const text = cannotRename(newName);
   const refused = resourceNameRefusal(newName);
   if (refused !== undefined) return answer(refuse(refused.code, refused.info ?? '', text));
   if (host.resources.has(newName)) return answer(refuse(ErrorCode.AlreadyExists, text));

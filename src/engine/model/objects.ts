@@ -34,6 +34,7 @@ import { type VotersReport } from './voters-report';
 import { ResourceScheduler } from './resource-scheduler';
 import { type ControlReply } from '../../contract/requests';
 import { type MemoryBudget, MemoryShare } from '../memory-budget';
+import { type ResyncsElsewhere } from '../../contract/between-workers';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -51,6 +52,8 @@ export interface HostSettings {
   readonly lookAtOpeners?: (done: () => void, resource: string) => void;
   /** Internal meta-data were moved to the new end of their disk. */
   readonly onMetaDataMoved?: (minor: number, disk: Pick<Disk, 'path' | 'size'>) => void;
+  /** What `resyncClaims` returns may have changed. */
+  readonly onResyncsChanged?: () => void;
   /** Something that the next daemon has to know has changed without an event. */
   readonly onRecordChanged?: (resource: string) => void;
   /** A peer has left, has closed its socket, or is about to be resynced (restart/await-peer.ts). */
@@ -75,6 +78,8 @@ export interface HostState {
   readonly endpoints: Endpoints<Connection>;
   /** How many devices may sync at a time, 0 for all. */
   readonly resyncLimit: { most: number; timer: TimerHandle | undefined };
+  /** Set while other workers have resources of this host, too. */
+  resyncsElsewhere: ResyncsElsewhere | undefined;
   reportPeerFault(fault: PeerFault): void;
   deviceResized(device: Device): void;
   deviceAppeared(device: Device): void;

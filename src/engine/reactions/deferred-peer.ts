@@ -191,7 +191,7 @@ function followPauses(node: DeviceChange, peer: PeerDeviceChange): void {
   if (stopped) resyncStopped(peer.peerDevice);
   const pausesChanged = anyPause(node, peer, 'old') !== anyPause(node, peer, 'new');
   const syncsChanged = isSync(peer.old.repl) !== isSync(peer.new.repl);
-  if (stopped || pausesChanged || syncsChanged) reconsiderResyncAfter(node.device);
+  if (stopped || pausesChanged || syncsChanged) reconsiderResyncAfter(node.device.resource.host);
 }
 
 /** Step 4k: after a resync or verify, writes the bitmap and sends our state. */

@@ -55,9 +55,13 @@ function peerRequests(resource: string, connection: ConnectionSnapshot): Control
 }
 
 /** The objects of all resources are created before any disk is attached: `resync-after` names a minor of another resource. */
-export function objectSteps(host: Host, snapshot: ResourceSnapshot): Step[] {
+export const objectSteps = (host: Host, snapshot: ResourceSnapshot): Step[] =>
+  objectRequests(snapshot).map((request) => requestStep(host, request));
+
+/** They create the resource with its volumes, peers and paths. */
+export function objectRequests(snapshot: ResourceSnapshot): ControlRequest[] {
   const { name: resource, nodeId, options, devices, connections } = snapshot;
-  const requests: ControlRequest[] = [
+  return [
     { command: 'new-resource', resource, nodeId, options },
     ...devices.map(
       ({ minor, volume, options: given }) =>
@@ -65,7 +69,6 @@ export function objectSteps(host: Host, snapshot: ResourceSnapshot): Step[] {
     ),
     ...connections.flatMap((connection) => peerRequests(resource, connection)),
   ];
-  return requests.map((request) => requestStep(host, request));
 }
 
 export function diskSteps(

@@ -24,6 +24,8 @@ export interface Layout {
   readonly hasTiebreaker?: boolean;
   readonly hasManager?: boolean;
   readonly hasProxies?: boolean;
+  /** An idle resource comes up before or after r0, so r0 is in the second or the first of two workers. */
+  readonly neighbour?: 'before' | 'after';
 }
 
 async function writeConfiguration(folder: string, layout: Layout): Promise<string> {
@@ -39,6 +41,17 @@ async function writeConfiguration(folder: string, layout: Layout): Promise<strin
   if (layout.hasProxies === true) {
     const connections = proxiedConnections(0, hosts as LabHost[]);
     fs.writeFileSync(file, fs.readFileSync(file, 'utf8').replace(/connection-mesh {[^}]*}/, connections));
+  }
+  if (layout.neighbour !== undefined) {
+    const own = fs.readFileSync(file, 'utf8');
+    const on = hosts.map(({ name, address }, id) => `on ${name} { node-id ${id}; address ${address}:7700; }`);
+    const idle = `resource idle {
+      options { quorum majority; on-no-quorum suspend-io; }
+      device minor 9; disk /idle.img; meta-disk internal;
+      ${on.join('\n')}
+      connection-mesh { hosts ${NAMES.join(' ')}; }
+    }\n`;
+    fs.writeFileSync(file, layout.neighbour === 'before' ? idle + own : own + idle);
   }
   return file;
 }
@@ -77,7 +90,11 @@ export class MountedCluster extends LabDriver {
     return this.created;
   }
   get withDisks(): LabHost[] {
-    return this.lab.hosts.filter((host) => disksOf(host).length > 0);
+    return this.lab.hosts.filter((host) => disksOf(host).length > (this.layout.neighbour ? 1 : 0));
+  }
+  /** That of r0. */
+  diskOf(host: LabHost): string {
+    return disksOf(host).at(this.layout.neighbour === 'before' ? -1 : 0) ?? '';
   }
   /** Of all hosts, by time. */
   logsSince(time: string): string {
@@ -118,7 +135,7 @@ export class MountedCluster extends LabDriver {
   }
   /** While it is not mounted. */
   async checkDisks(): Promise<void> {
-    const [first = '', ...others] = this.withDisks.flatMap(disksOf);
+    const [first = '', ...others] = this.withDisks.map((host) => this.diskOf(host));
     const { stdout } = await run('dumpe2fs', ['-h', first]);
     const number = (name: string): number =>
       Number(new RegExp(`^Block ${name}: +(\\d+)`, 'm').exec(stdout)?.[1]);

@@ -29,9 +29,19 @@ const hasTurn = (device: Device): boolean => claimOf(device) < Claim.Waits;
 
 /** Whether a resync of this device that begins now has to wait. */
 export function exceedsResyncLimit(device: Device): boolean {
-  const { minors, resyncLimit } = device.resource.host;
-  if (resyncLimit.most === 0 || hasTurn(device)) return false;
-  return [...minors.values()].filter(hasTurn).length >= resyncLimit.most;
+  const { host } = device.resource;
+  if (host.resyncLimit.most === 0 || hasTurn(device)) return false;
+  return [...host.minors.values()].filter(hasTurn).length >= turnsOf(host);
+}
+
+const turnsOf = (host: HostState): number => host.resyncsElsewhere?.turns ?? host.resyncLimit.most;
+
+/** The devices that want a turn, each with its rank: the lowest get one. */
+export function turnRanks({ minors }: HostState): ReadonlyMap<Device, number> {
+  const claiming = [...minors.values()].filter((device) => claimOf(device) < Claim.None);
+  // A resource is usable only when all its volumes are in sync, so one that has begun is finished first.
+  const begun = new Set(claiming.filter(hasTurn).map(({ resource }) => resource));
+  return new Map(claiming.map((one) => [one, claimOf(one) * 2 + (begun.has(one.resource) ? 0 : 1)]));
 }
 
 /** 0: no limit. */
@@ -55,12 +65,10 @@ function dealTurns(host: HostState): void {
   const syncs = devices.some(({ peerDevices }) => peerDevices.some(({ now }) => isSync(now.repl)));
   host.resyncLimit.timer = undefined;
   if (most > 0 && syncs) dealTurnsAfter(host, LOOK);
-  // A resource is usable only when all its volumes are in sync, so one that has begun is finished first.
-  const begun = new Set(devices.filter(hasTurn).map(({ resource }) => resource));
-  const rank = (device: Device): number => claimOf(device) * 2 + (begun.has(device.resource) ? 0 : 1);
-  const claiming = devices.filter((device) => claimOf(device) < Claim.None);
-  const chosen = new Set(claiming.sort((one, two) => rank(one) - rank(two)).slice(0, most));
-  const isFull = most > 0 && chosen.size === most;
+  const ranked = [...turnRanks(host)].sort(([, one], [, two]) => one - two);
+  const chosen = new Set(ranked.slice(0, turnsOf(host)).map(([device]) => device));
+  const isFull = most > 0 && chosen.size === turnsOf(host);
+  host.settings.onResyncsChanged?.();
   for (const device of devices) holdBack(device, isFull && !chosen.has(device));
 }
 

@@ -1,8 +1,9 @@
 /** resync-after: a device waits until another one has finished its resyncs (engine.md 12.7). */
+import { type ResyncClaim, type ResyncsElsewhere } from '../../../contract/between-workers';
 import { ReplicationState } from '../../../contract/states';
-import { type Device } from '../../model/objects';
+import { type Device, type HostState } from '../../model/objects';
 import { changeState } from '../../state/transaction';
-import { isToldToPause, reconsiderResyncLimit } from './parallel-resyncs';
+import { isToldToPause, reconsiderResyncLimit, turnRanks } from './parallel-resyncs';
 
 const isBusy = ({ peerDevices }: Device): boolean =>
   peerDevices.some(
@@ -11,21 +12,27 @@ const isBusy = ({ peerDevices }: Device): boolean =>
       isToldToPause(now),
   );
 
-const predecessorOf = ({ resource, diskOptions }: Device): Device | undefined =>
-  resource.host.minors.get(diskOptions?.resyncAfter ?? -1);
+const chainLinkOf = (device: Device): ResyncClaim => ({
+  minor: device.minor,
+  after: device.diskOptions?.resyncAfter ?? -1,
+  isBusy: isBusy(device),
+});
 
 /** Some device up the chain is busy. A cycle cannot be configured; a broken chain ends. */
-function mustWait(device: Device): boolean {
-  const seen = new Set<Device>([device]);
-  for (let next = predecessorOf(device); next !== undefined && !seen.has(next); next = predecessorOf(next)) {
-    if (isBusy(next)) return true;
+function mustWait({ minor, resource: { host }, diskOptions }: Device): boolean {
+  const seen = new Set([-1, minor]);
+  for (let next = diskOptions?.resyncAfter ?? -1; !seen.has(next);) {
     seen.add(next);
+    const own = host.minors.get(next);
+    const link = own ? chainLinkOf(own) : host.resyncsElsewhere?.claims.find((one) => one.minor === next);
+    if (link?.isBusy === true) return true;
+    next = link?.after ?? -1;
   }
   return false;
 }
 
 /** Looks at every device of the host that depends on another one. */
-export function reconsiderResyncAfter({ resource: { host } }: Device): void {
+export function reconsiderResyncAfter(host: HostState): void {
   for (const device of host.minors.values()) {
     if (device.diskOptions === undefined) continue;
     const waits = mustWait(device);
@@ -33,7 +40,24 @@ export function reconsiderResyncAfter({ resource: { host } }: Device): void {
     host.ports.scheduler.soon({ run: () => setDependency(device) });
   }
   reconsiderResyncLimit(host);
+  host.settings.onResyncsChanged?.();
 }
+
+/** What the other workers of the host have to know of our resyncs. */
+export function resyncClaims(host: HostState): ResyncClaim[] {
+  const ranks = host.resyncLimit.most > 0 ? turnRanks(host) : undefined;
+  return [...host.minors.values()].flatMap((device) => {
+    const [link, rank] = [chainLinkOf(device), ranks?.get(device)];
+    if (rank !== undefined) return { ...link, rank };
+    return link.isBusy || link.after >= 0 ? link : [];
+  });
+}
+
+export function followResyncsElsewhere(host: HostState, elsewhere: ResyncsElsewhere | undefined): void {
+  host.resyncsElsewhere = elsewhere;
+  reconsiderResyncAfter(host);
+}
+
 function setDependency(device: Device): void {
   const waits = mustWait(device);
   changeState(device.resource, { hard: true, tag: 'resync-after' }, () => {

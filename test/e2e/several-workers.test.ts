@@ -1,0 +1,152 @@
+/** A host whose resources are spread over two workers is still one host to its commands, readers and peers. */
+import fs from 'node:fs';
+import path from 'node:path';
+import { connectToDaemon } from '../../src/channel/client';
+import { runningPid } from '../../src/host-files/run-directory';
+import { workerFolderOf, workerOf } from '../../src/host-files/worker-files';
+import { holdsFiles } from '../../src/lab/daemons';
+import { Running } from '../running';
+import { until } from '../until';
+import { DeviceLab, oldKernel, testWith } from './device-lab';
+import { block } from './lab-driver';
+
+const withDevices = testWith('several workers', ['mkfs.ext4'], oldKernel());
+const TWO = { UDRBD_WORKERS: '2' };
+
+const runOf = (lab: DeviceLab): string => lab.host('alpha').runDirectory;
+const pidOf = (lab: DeviceLab, resource: string): number =>
+  runningPid(workerFolderOf(runOf(lab), resource)) ?? -1;
+const namesIn = (text: string): string[] =>
+  [...text.matchAll(/^exists resource name:(\S+)/gm)].map(([, name = '']) => name);
+const allUpToDate = (lab: DeviceLab, count: number): Promise<void> =>
+  lab.untilSays(`on alpha drbdsetup status | grep -c ' peer-disk:UpToDate'`, new RegExp(`^${count}\n`));
+
+withDevices('commands and readers see one host', () =>
+  DeviceLab.run(
+    '--resources 3 --size 8M',
+    async (lab) => {
+      expect(['r0', 'r1', 'r2'].map((name) => workerOf(runOf(lab), name))).toEqual([1, 2, 1]);
+      expect(namesIn(await lab.sh('on alpha drbdsetup events2 --now'))).toEqual(['r0', 'r1', 'r2']);
+      const events = new Running(['drbdsetup', 'events2'], { env: lab.env('alpha') });
+      await until('the dump', () => events.stdout.includes('exists -'));
+      await lab.sh('for r in r1 r0; do on alpha drbdadm primary $r; on alpha drbdadm secondary $r; done');
+      const roles = (): string[] =>
+        [...events.stdout.matchAll(/^change resource name:(\S+) role:(\w+)/gm)].map((one) =>
+          one.slice(1).join(),
+        );
+      await until('four changes', () => roles().length === 4);
+      expect(roles()).toEqual(['r1,Primary', 'r1,Secondary', 'r0,Primary', 'r0,Secondary']);
+      events.child.kill();
+
+      expect(await lab.refused('on alpha drbdsetup new-minor r0 1 7')).toContain('(161)');
+      expect(await lab.refused('on alpha drbdsetup rename-resource r0 r1')).toContain('already exists');
+      const { address, port } = lab.host('alpha');
+      const taken = `on alpha drbdsetup new-path r0 1 ipv4:${address}:${port + 1} ipv4:127.0.0.9:9`;
+      expect(await lab.refused(taken)).toContain('(102)');
+
+      await lab.sh('on alpha drbdadm disconnect r1');
+      expect((await lab.attempt('on alpha drbdadm why r1')).output).toMatch(/disconnect/);
+      await lab.sh('on alpha drbdadm connect r1');
+      await allUpToDate(lab, 3);
+      await lab.write('alpha', 0, block(7), 1);
+      await lab.sh('on alpha udrbd backup r1 r1.img && on alpha udrbd scrub r1');
+      expect(fs.readFileSync(path.join(lab.folder, 'r1.img')).subarray(0, 4096)).toEqual(block(7));
+
+      const metrics = await lab.sh(`curl -s --unix-socket ${runOf(lab)}/metrics.sock http://x/metrics`);
+      for (const name of ['r0', 'r1', 'r2']) expect(metrics).toContain(`name="${name}"`);
+
+      await lab.sh('on alpha drbdsetup rename-resource r1 other && on alpha drbdsetup role other');
+      expect(workerOf(runOf(lab), 'other')).toBe(2);
+      await lab.sh('on alpha drbdsetup down other && on alpha drbdsetup new-minor r0 1 7');
+
+      const workers = lab.workers('alpha');
+      process.kill(lab.daemon('alpha'));
+      await until('all workers have ended', () => !workers.some(holdsFiles));
+      expect(fs.readdirSync(runOf(lab)).filter((name) => /workers|\.sock$/.test(name))).toEqual([]);
+    },
+    { ...TWO, UDRBD_METRICS: 'socket' },
+  ),
+);
+
+withDevices(
+  'a worker that hangs, crashes or is reloaded keeps its mounts, and the other one works meanwhile',
+  () =>
+    DeviceLab.run(
+      '--resources 2 --size 16M',
+      async (lab) => {
+        const write = (name: string): Promise<string> => lab.sh(`date +%N >>${name}/file && sync -f ${name}`);
+        await lab.sh(`mkdir r0 r1; for n in 0 1; do mkfs.ext4 -q \${A%0}$n && mount \${A%0}$n r$n; done`);
+        try {
+          for (const [victim, other] of [
+            ['r1', 'r0'],
+            ['r0', 'r1'],
+          ] as const) {
+            const [pid, untouched] = [pidOf(lab, victim), pidOf(lab, other)];
+            process.kill(pid, 'SIGSTOP');
+            await write(other);
+            await lab.crash('alpha', victim);
+            await write(victim);
+            expect(pidOf(lab, other)).toBe(untouched);
+            await allUpToDate(lab, 2);
+          }
+          const workers = lab.workers('alpha');
+          await lab.sh('on alpha drbdd --reload');
+          expect(lab.log('alpha').match(/hands over/g)).toHaveLength(2);
+          expect(lab.workers('alpha')).toEqual(workers);
+          await Promise.all([write('r0'), write('r1')]);
+          expect(namesIn(await lab.sh('on alpha drbdsetup events2 --now'))).toEqual(['r0', 'r1']);
+
+          // As a script simulates a failed host.
+          await lab.sh(`touch ${runOf(lab)}/no-restart; kill -9 ${lab.daemon('alpha')}`);
+          await until('all workers are dead', () => !workers.some(holdsFiles));
+          await lab.sh('on alpha drbdadm up all');
+          await Promise.all([write('r0'), write('r1')]);
+          expect(await lab.sh('cat r0/file r1/file | wc -l')).toBe('8');
+        } finally {
+          await lab.attempt('umount r0 r1');
+        }
+      },
+      TWO,
+    ),
+);
+
+withDevices('resync-after and the limit on parallel resyncs hold across workers', () =>
+  DeviceLab.run(
+    '--resources 2 --size 64M --slow-sync 250K',
+    async (lab) => {
+      const client = await connectToDaemon({ env: lab.env('beta'), start: false });
+      const untilStates = (wanted: string[], sorted = false): Promise<void> => {
+        let last: string[] = [];
+        return until(
+          () => `${wanted.join()} in place of ${last.join()}`,
+          async () => {
+            last = (await client.dump()).map(({ connections }) => {
+              const info = connections[0]?.peerDevices[0]?.info;
+              if (info?.resyncSuspDependency) return 'after';
+              return info?.resyncSuspMaxParallel ? 'limit' : info?.resyncSuspPeer ? 'peer' : 'free';
+            });
+            return (sorted ? last.toSorted() : last).join() === wanted.join();
+          },
+        );
+      };
+      await lab.sh('on beta drbdsetup disk-options 0 --resync-after=1');
+      await lab.sh('on beta drbdadm invalidate r1');
+      await untilStates(['after', 'free']);
+      await lab.sh('on beta drbdadm disconnect r1');
+      await untilStates(['free', 'free']);
+
+      await lab.sh('on beta drbdsetup disk-options 0 --resync-after=-1');
+      await lab.sh('UDRBD_MAX_PARALLEL_RESYNCS=1 on beta drbdd --reload --apply-settings');
+      await lab.sh('on beta drbdadm connect r1 && on beta drbdadm invalidate r0');
+      await untilStates(['free', 'limit'], true);
+      await lab.sh('on beta drbdadm disconnect r1');
+      await untilStates(['free', 'free']);
+      await lab.sh('on beta drbdadm connect r1');
+      await untilStates(['free', 'limit']);
+      await lab.sh('on beta drbdadm disconnect r0');
+      await untilStates(['free', 'free']);
+      client.close();
+    },
+    TWO,
+  ),
+);
