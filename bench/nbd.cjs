@@ -12,6 +12,9 @@
  * that a block device gets.
  * C: two hosts against Ceph RBD with two OSDs, on 2 GiB (root; only with --only; see ceph.sh).
  * P: pgbench on ext4, two hosts against a loop device (root). T: seconds for mkfs.ext4 and fstrim of 100 GiB, the same way (root).
+ * With --vitastor PROGRAMS and --only: two hosts against Vitastor with two OSDs, on 1 GiB, in clear text and encrypted. V is on the real disk, W in
+ * memory. PROGRAMS is a folder with vitastor-osd, vitastor-disk and libfio_vitastor.so, outside this repository. Needs etcd.
+ * Two hosts of ours have the options that `udrbd init` writes, and replicate in clear text unless a row says otherwise.
  * With --profile, each row is followed by what an operation costs: the servers' time in user space, in the kernel and in their
  * main threads, their wake-ups, their system calls (root and perf), and the whole machine's requests to the disk.
  * With --against, all of them against another build of ours in FOLDER. R5 compares the CPU time of a replicated write with that of a C
@@ -24,6 +27,7 @@ const path = require('node:path');
 const { execFileSync, spawn, spawnSync } = require('node:child_process');
 const { argument, Lab, median, udrbd } = require('./lab.cjs');
 const { statusOf, timesOf } = require('./probes.cjs');
+const { startVitastor } = require('./vitastor.cjs');
 
 if (process.argv.includes('--help')) {
   process.stdout.write(
@@ -133,6 +137,11 @@ function ceph() {
     pids: pidsOf('-P', String(inside)),
   };
 }
+function vitastor() {
+  const programs = argument('vitastor', '');
+  if (programs === '') throw new Error('these rows need --vitastor PROGRAMS');
+  return startVitastor({ programs: path.resolve(programs), folder, gibibytes, background, undo, pause });
+}
 /** Undefined without a C compiler. */
 function ceiling() {
   const [program, socket] = ['ceiling', 'ceiling.sock'].map((name) => path.join(folder, name));
@@ -174,14 +183,27 @@ function plainLoop() {
   undo.push(() => execFileSync('losetup', ['-d', loop]));
   return { target: block(loop), pids: [] };
 }
+/** The options of `udrbd lab up` for two hosts with the text of `udrbd init`. */
+function asInitWrites(program) {
+  const file = path.join(fs.mkdtempSync(path.join(folder, 'init-')), 'r0.res');
+  const nodes = ['--node', 'alpha=127.0.0.1', '--node', 'beta=127.0.0.2'];
+  const rest = ['--disk', '/r0.img', '--size', `${gibibytes}G`, '--output', file];
+  execFileSync(process.execPath, [program, 'init', 'r0', ...nodes, ...rest], { stdio: 'pipe' });
+  return ['--config', file];
+}
 const ours =
   (hosts, variables = {}, prepare = () => undefined, program = udrbd, chosenLog) =>
   () => {
     const log = chosenLog ?? (gibibytes > 25 ? LARGE_LOG : USUAL_LOG);
     const directory = fs.mkdtempSync(path.join(folder, 'lab-'));
     const devices = path.join(directory, 'alpha/dev');
-    const lab = new Lab(directory, { ...variables, UDRBD_DEVICE_DIR: devices }, program);
-    lab.command('up', '--hosts', String(hosts), '--size', `${gibibytes}G`);
+    const lab = new Lab(directory, { UDRBD_ENCRYPT: 'no', ...variables, UDRBD_DEVICE_DIR: devices }, program);
+    lab.command(
+      'up',
+      ...(hosts === 2 ? asInitWrites(program) : ['--hosts', String(hosts)]),
+      '--size',
+      `${gibibytes}G`,
+    );
     undo.push(() => lab.command('down'));
     const { on } = lab;
     const exec = (...words) => on('alpha', ...words);
@@ -253,7 +275,27 @@ const fill = { ...seq, once: true };
 const committed = (iodepth, fsync) => ({ ...job('randwrite', '4k', iodepth), fsync });
 const transactions = { custom: pgbench, unit: 'a second' };
 const onBlockDevice = { UDRBD_BLOCK_DEVICES: 'yes' };
+const besideVitastor = (key) => ({
+  key,
+  isExtra: true,
+  needs: ['fio', 'etcd', 'etcdctl'],
+  servers: { ours: ours(2), encrypted: ours(2, { UDRBD_ENCRYPT: 'yes' }), theirs: others(vitastor, 2) },
+  rows: [
+    ['commits', committed(1, 1)],
+    ['4k write qd32, a flush every 32', committed(32, 32)],
+    ['4k read qd1', job('randread', '4k', 1)],
+    ['4k read qd32', r32],
+    ['1m write qd8, a flush every 32', { ...seq, fsync: 32 }],
+    ['1m read qd8', job('read', '1m', 8)],
+  ].flatMap(([name, kind], index) => [
+    [`${key}${index + 1}: against Vitastor, ${name}`, kind],
+    // Reads do not reach the peer.
+    ...(kind.rw.includes('read') ? [] : [[`${key}${index + 1}, encrypted`, kind, 'encrypted']]),
+  ]),
+});
 const groups = [
+  { ...besideVitastor('V'), realGibibytes: 1 },
+  besideVitastor('W'),
   {
     key: 'D',
     needs: ['fio', 'nbdkit'],

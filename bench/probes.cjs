@@ -27,6 +27,21 @@ function timesOf(pid) {
 const statusOf = (pid, name) =>
   Number(new RegExp(`^${name}:\\s+(\\d+)`, 'm').exec(fs.readFileSync(`/proc/${pid}/status`, 'latin1'))[1]);
 
+/** The process ids of a host's workers, and of their supervisors. */
+function processesOf(runDirectory) {
+  const read = (pid, name) => {
+    try {
+      return fs.readFileSync(`/proc/${pid}/${name}`, 'latin1');
+    } catch {
+      return '';
+    }
+  };
+  const isOnHost = (pid) => read(pid, 'environ').split('\0').includes(`UDRBD_RUN_DIR=${runDirectory}`);
+  const all = fs.readdirSync('/proc').map(Number).filter(Boolean).filter(isOnHost);
+  const named = (title) => all.filter((pid) => read(pid, 'comm').startsWith(title));
+  return { workers: named('drbdd '), supervisors: named('udrbd-superviso') };
+}
+
 /** The results of its jobs. */
 function fioJobs(...words) {
   const text = String(
@@ -35,4 +50,4 @@ function fioJobs(...words) {
   return JSON.parse(text.slice(text.indexOf('{'))).jobs;
 }
 
-module.exports = { fioJobs, statusOf, timed, timesOf };
+module.exports = { fioJobs, processesOf, statusOf, timed, timesOf };

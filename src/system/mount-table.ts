@@ -19,17 +19,20 @@ export const unescapeMount = (text: string): string =>
 /** The text of /proc/PID/mountinfo. */
 export function parseMounts(table: string): readonly Mount[] {
   return table.split('\n').flatMap((line) => {
-    const [id, , device = '', , point, ...rest] = line.split(' ').map(unescapeMount);
-    const [type = '', source = '', options = ''] = rest.slice(rest.indexOf('-') + 1);
+    const words = line.includes('\\') ? line.split(' ').map(unescapeMount) : line.split(' ');
+    const { 0: id, 2: device = '', 4: point } = words;
+    const { 1: type = '', 2: source = '', 3: options = '' } = words.slice(words.indexOf('-', 5));
     return point === undefined
       ? []
       : { id: Number(id), device, point, type, source, options: options.split(',') };
   });
 }
 
-/** As the process with that folder in /proc sees them. Throws if it has ended. */
-export const readMounts = (proc = '/proc/self'): readonly Mount[] =>
-  parseMounts(fs.readFileSync(`${proc}/mountinfo`, 'utf8'));
+/** As the process with that folder in /proc sees them. Throws if it has ended. `lines`: a global pattern for the only ones that matter. */
+export function readMounts(proc = '/proc/self', lines?: RegExp): readonly Mount[] {
+  const table = fs.readFileSync(`${proc}/mountinfo`, 'utf8');
+  return parseMounts(lines === undefined ? table : (table.match(lines) ?? []).join('\n'));
+}
 
 export const mountsBelow = (directory: string, mounts = readMounts()): readonly string[] =>
   mounts.map(({ point }) => point).filter((point) => point.startsWith(`${directory}/`));

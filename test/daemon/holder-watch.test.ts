@@ -6,8 +6,8 @@ import { until } from '../until';
 
 test('all who ask for the openers during a search share the next one', async () => {
   const searches: (() => void)[] = [];
-  const services: Pick<Services, 'findHolders'> = {
-    findHolders: () => new Promise((resolve) => searches.push(() => resolve([]))),
+  const services: Pick<Services, 'findStrongestHolders'> = {
+    findStrongestHolders: () => new Promise((resolve) => searches.push(() => resolve([]))),
   };
   const device = { block: { device: 0 }, requests: { isQuiet: true } } as ServedDevice;
   const watch = new HolderWatch(
@@ -37,7 +37,7 @@ test('a device stays open for writing if the reader that a search has found has 
     ...{ nameOpener: jest.fn(), noticeHolder: jest.fn(), close: jest.fn() },
   };
   const services = {
-    findHolders: async () => [found.splice(0, 1)],
+    findStrongestHolders: async () => [found.splice(0, 1)],
     isClaimed: async () => false,
     flushPageCache: async () => ++requests.changes > 0,
   };

@@ -116,7 +116,11 @@ export class HolderWatch {
     const mayClose = (holder: Holder | undefined, index: number): boolean =>
       holder?.isByLoopName === true && holder.pid !== served[index]?.holder?.pid;
     for (const deadline = performance.now() + PATIENCE; ; await pause(LOOK)) {
-      const found = await inTime<Holder[][]>(this.services.findHolders(devices), [], SEARCH_PATIENCE);
+      const found = await inTime<Holder[][]>(
+        this.services.findStrongestHolders(devices),
+        [],
+        SEARCH_PATIENCE,
+      );
       const users = found.map(usersAmong);
       if (!users.map(writerOrFirst).some(mayClose) || performance.now() > deadline) return users;
     }

@@ -17,28 +17,25 @@ function watchMountTable(): () => boolean {
 }
 
 export class KnownHolders {
-  private isInTable = new WeakMap<Holder, boolean>();
+  private mounted: ReadonlySet<KernelDevice> | undefined;
 
   constructor(
-    private readonly services: Pick<Services, 'areStillThere'>,
+    private readonly services: Pick<Services, 'areStillThere' | 'mountedHere'>,
     private readonly haveMountsChanged = watchMountTable(),
   ) {}
 
   async gone(questions: readonly Question[]): Promise<Holder[]> {
-    if (this.haveMountsChanged()) this.isInTable = new WeakMap();
-    const { isInTable } = this;
-    const mounts = questions.filter(
-      ([, holder]) => holder.mountPoint !== undefined && !isInTable.has(holder),
+    const mounted = questions.some(([, holder]) => holder.mountPoint !== undefined)
+      ? await this.mountedHere()
+      : undefined;
+    const others = questions.filter(
+      ([device, holder]) => holder.mountPoint === undefined || !mounted?.has(device),
     );
-    const areOurs = await this.ask(
-      mounts.map(([device, holder]) => [device, { ...holder, pid: process.pid }]),
-    );
-    mounts.forEach(([, holder], index) => isInTable.set(holder, areOurs[index] === true));
-    const others = questions.filter(([, holder]) => isInTable.get(holder) !== true);
-    const areThere = await this.ask(others);
+    const areThere = others.length === 0 ? [] : await this.services.areStillThere(others);
     return others.filter((_, index) => areThere[index] === false).map(([, holder]) => holder);
   }
-  private async ask(questions: readonly Question[]): Promise<boolean[]> {
-    return questions.length === 0 ? [] : this.services.areStillThere(questions);
+  private async mountedHere(): Promise<ReadonlySet<KernelDevice>> {
+    if (this.haveMountsChanged()) this.mounted = undefined;
+    return (this.mounted ??= new Set(await this.services.mountedHere()));
   }
 }

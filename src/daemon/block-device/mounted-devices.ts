@@ -2,7 +2,13 @@
 import fs from 'node:fs';
 import { blockDeviceAt } from '../../system/device-files';
 import { type Mount, readMounts } from '../../system/mount-table';
-import { deviceNumbered, type KernelDevice } from './kernel-device';
+import { deviceNumbered, EXTENDED_MAJOR, type KernelDevice, LOOP_MAJOR } from './kernel-device';
+
+/** With hundreds of volumes a table has twice as many lines, and parsing them is most of a search. */
+const linesOf = (numbers: readonly string[], others = ''): RegExp =>
+  new RegExp(`${others}^\\d+ \\d+ (?:(?:${[...new Set(numbers)].join('|')}) |0:\\d+ .* - \\S+ /).*`, 'gm');
+const ANY_UBLK = `${EXTENDED_MAJOR}:\\d+`;
+const ANY_DEVICE = linesOf([`${LOOP_MAJOR}:\\d+`, ANY_UBLK]);
 
 export interface MountedDevice {
   readonly device: KernelDevice;
@@ -25,16 +31,24 @@ export function deviceOfMount(proc: string, id: number): KernelDevice | undefine
 }
 
 /**
- * The mounted devices of many processes, by the first of those that see the same. A table shows only what is below its process's
- * root, so one does not speak for its namespace: it may be in a chroot, and a thread of the kernel may see nothing.
+ * The mounts of these devices that many processes see, by the first of those that see the same. A table shows only what is below its
+ * process's root, so one does not speak for its namespace: it may be in a chroot, and a thread of the kernel may see nothing.
  */
-export function mountedDevicesOfAll(procs: readonly string[]): ReadonlyMap<string, readonly MountedDevice[]> {
+export function mountedDevicesOfAll(
+  procs: readonly string[],
+  devices: readonly KernelDevice[],
+): ReadonlyMap<string, readonly MountedDevice[]> {
   const found = new Map<string, readonly MountedDevice[]>();
   const seen = new Set<string>();
+  // Any line shows that the table is not empty.
+  const lines = linesOf(
+    devices.map((device) => (typeof device === 'number' ? `${LOOP_MAJOR}:${device}` : ANY_UBLK)),
+    '(?<![^]).+|',
+  );
   for (const proc of procs) {
     const view = viewOf(proc);
     if (view === undefined || seen.has(view)) continue;
-    const table = mountTable(proc);
+    const table = mountTable(proc, lines);
     if (table.length === 0) continue;
     seen.add(view);
     found.set(proc, devicesIn(table, proc));
@@ -48,9 +62,9 @@ function viewOf(proc: string): string | undefined {
     return undefined;
   }
 }
-function mountTable(proc: string): readonly Mount[] {
+function mountTable(proc: string, lines = ANY_DEVICE): readonly Mount[] {
   try {
-    return readMounts(proc);
+    return readMounts(proc, lines);
   } catch {
     return [];
   }

@@ -6,7 +6,7 @@
 import fs from 'node:fs';
 import { blockDeviceAt } from '../../system/device-files';
 import { unescapeMount } from '../../system/mount-table';
-import { commandOf, type Holder } from './holders';
+import { commandOf, type Holder, usersAmong } from './holders';
 import { type KernelDevice, partitionsOf, sysfsFolder } from './kernel-device';
 import { allLoops, loopFile, loopWritesFile } from './loop-device';
 import { deviceOfMount, mountedDevices, mountedDevicesOfAll } from './mounted-devices';
@@ -41,8 +41,8 @@ const allPids = (): readonly number[] =>
     .filter((name) => /^\d+$/.test(name))
     .map(Number);
 
-/** Tells which of the devices a file is, or is a partition of. */
-type Match = (file: string) => KernelDevice | undefined;
+/** Tells which of the devices has this `MAJOR:MINOR`, or a partition with it. */
+type Match = (number: string | undefined) => KernelDevice | undefined;
 function matcher(devices: readonly KernelDevice[]): Match {
   const numbers = new Map(
     devices.flatMap((device) => {
@@ -52,11 +52,11 @@ function matcher(devices: readonly KernelDevice[]): Match {
       );
     }),
   );
-  return (file) => numbers.get(blockDeviceAt(file) ?? 'none');
+  return (number) => numbers.get(number ?? 'none');
 }
 
 function descriptor(pid: number, fd: string, match: Match): [KernelDevice, Holder] | undefined {
-  const device = match(`/proc/${pid}/fd/${fd}`);
+  const device = match(blockDeviceAt(`/proc/${pid}/fd/${fd}`));
   if (device === undefined) return undefined;
   const flags = /^flags:\s*([0-7]+)$/m.exec(readText(`/proc/${pid}/fdinfo/${fd}`))?.[1];
   const bits = Number.parseInt(flags ?? '0', 8);
@@ -71,17 +71,36 @@ const descriptorsOf = (pid: number, match: Match): [KernelDevice, Holder][] =>
     return found === undefined ? [] : [found];
   });
 
+interface LoopOnDevice {
+  readonly upper: number;
+  /** Of the block device below it. */
+  readonly number: string;
+}
+let lastLoops = { events: '', loops: [] as readonly LoopOnDevice[] };
+
+/** The kernel counts its events, and sends one whenever a loop device is attached or detached: until then, hundreds need not be read again. */
+function loopsOnDevices(): readonly LoopOnDevice[] {
+  const events = readText('/sys/kernel/uevent_seqnum');
+  if (events !== '' && events === lastLoops.events) return lastLoops.loops;
+  const loops = allLoops().flatMap((upper) => {
+    const number = blockDeviceAt(loopFile(upper) ?? '');
+    return number === undefined ? [] : { upper, number };
+  });
+  lastLoops = { events, loops };
+  return loops;
+}
+
 /** Swap space, and device mapper, RAID or loop devices on top. */
 function usersInKernel(devices: readonly KernelDevice[], match: Match): [KernelDevice, Holder][] {
   const user = (device: KernelDevice | undefined, write: boolean): [KernelDevice, Holder][] =>
     device === undefined ? [] : [[device, { command: 'kernel', pid: 0, write, nonBlocking: false }]];
   const swaps = readText('/proc/swaps').match(/^\/\S+/gm) ?? [];
   return [
-    ...allLoops().flatMap((upper) => {
-      const below = match(loopFile(upper) ?? '');
+    ...loopsOnDevices().flatMap(({ upper, number }) => {
+      const below = match(number);
       return user(below, below !== undefined && loopWritesFile(upper));
     }),
-    ...swaps.flatMap((file) => user(match(unescapeMount(file)), true)),
+    ...swaps.flatMap((file) => user(match(blockDeviceAt(unescapeMount(file))), true)),
     ...devices.flatMap((device) =>
       list(`${sysfsFolder(device)}/holders`).length > 0 ? user(device, true) : [],
     ),
@@ -96,7 +115,10 @@ function findHolders(devices: readonly KernelDevice[]): Holder[][] {
   const found = new Map<KernelDevice, Holder[]>(devices.map((device) => [device, []]));
   const match = matcher(devices);
   const pids = allPids();
-  const mounts = mountedDevicesOfAll(pids.map((pid) => `/proc/${pid}`));
+  const mounts = mountedDevicesOfAll(
+    pids.map((pid) => `/proc/${pid}`),
+    devices,
+  );
   for (const pid of pids) {
     if (!isDaemon(pid))
       for (const [device, holder] of descriptorsOf(pid, match)) found.get(device)?.push(holder);
@@ -123,19 +145,54 @@ function areStillThere(holders: readonly (readonly [device: KernelDevice, holder
   });
 }
 
-/** The mount(8) whose file system is reading its superblock: it has no descriptor, and is in no mount table yet. */
-function findMounter(name: string): { command: string; pid: number } | undefined {
+export interface FoundOpener {
+  readonly holders: readonly Holder[];
+  /** A mount(8) whose file system is reading its superblock: it has no descriptor, and is in no mount table yet. */
+  readonly mounter?: { readonly command: string; readonly pid: number };
+}
+
+/**
+ * Who has made the first request to a device. All of /proc is searched only if it is none of `suspects`, who were seen to open the node,
+ * and no mount(8) that names it.
+ */
+function findOpener(device: KernelDevice, name: string, suspects: readonly number[]): FoundOpener {
+  const match = matcher([device]);
+  const holdersAmong = (pids: readonly number[]): Holder[] =>
+    pids.flatMap((pid) => (isDaemon(pid) ? [] : descriptorsOf(pid, match))).map(([, holder]) => holder);
+  const seen = holdersAmong(suspects);
+  if (usersAmong(seen).length > 0) return { holders: seen };
   const mounters = allPids().filter((pid) => commandOf(pid) === 'mount');
-  const pid = mounters.find((one) => readText(`/proc/${one}/cmdline`).includes(`${name}\0`)) ?? mounters[0];
-  return pid === undefined ? undefined : { command: 'mount', pid };
+  const named = mounters.find((one) => readText(`/proc/${one}/cmdline`).includes(`${name}\0`));
+  const [holders = []] = named === undefined ? findHolders([device]) : [holdersAmong([named])];
+  const pid = holders.length > 0 ? undefined : (named ?? mounters[0]);
+  return { holders, ...(pid !== undefined && { mounter: { command: 'mount', pid } }) };
+}
+
+/** For each device its writable mount in our own namespace, if it has one: no search finds a stronger holder. */
+function writableMountsHere(devices: readonly KernelDevice[]): Holder[][] {
+  const [mounts = []] = mountedDevicesOfAll(['/proc/self'], devices).values();
+  const writable = new Map(
+    mounts
+      .filter(({ write }) => write)
+      .toReversed()
+      .map((one) => [one.device, one.point]),
+  );
+  return devices.map((device) => {
+    const mountPoint = writable.get(device);
+    return mountPoint === undefined
+      ? []
+      : [{ command: 'mount', pid: process.pid, write: true, nonBlocking: false, mountPoint }];
+  });
 }
 
 export const searches = {
   findHolders,
-  findMounter,
+  findOpener,
+  writableMountsHere,
   deviceOfMount: (pid: number, mountId: number): KernelDevice | undefined =>
     deviceOfMount(`/proc/${pid}`, mountId),
   areStillThere,
+  mountedHere: (): KernelDevice[] => mountedDevices('/proc/self').map(({ device }) => device),
   hasOpenForWriting: (pid: number, device: KernelDevice): boolean =>
     descriptorsOf(pid, matcher([device])).some(([, { write }]) => write),
 };

@@ -17,6 +17,7 @@ import { UblkBlockDevice } from './ublk-block-device';
 import { type KeptDescriptors } from '../restart/supervisor-link';
 import { type Services } from '../supervisor/services';
 import { largestTransfer } from '../process/memory-limit';
+import { type FoundOpener } from './openers';
 
 /** Processes whose names are remembered between their open and their close. */
 const MOST_NAMES = 64;
@@ -99,7 +100,9 @@ export class ServedDevice {
     this.node = new DeviceNode(context.deviceDirectory, minor, path.dirname(file));
     this.requests = new DeviceRequests(device, context.queue, {
       findHolders: (done) =>
-        void this.findOpener().then((found) => context.queue.input(() => done(...found))),
+        void this.findOpener().then(({ holders, mounter }) =>
+          context.queue.input(() => done(holders, mounter)),
+        ),
       canDiscard: (kind) => facts.canDiscard(minor, kind),
       obstacle: () => facts.obstacle(minor),
       refusesWrites: () => this.block.flag.refusesWrites,
@@ -139,13 +142,13 @@ export class ServedDevice {
     return device === undefined ? [] : ((await this.context.services.findHolders([device]))[0] ?? []);
   }
   /** Requests go on whatever becomes of the search. */
-  private async findOpener(): Promise<[readonly Holder[], OpenerIdentity | undefined]> {
-    const search = async (): Promise<[readonly Holder[], OpenerIdentity | undefined]> => {
-      const holders = await this.holders();
-      const name = `drbd${this.device.minor}`;
-      return [holders, holders.length > 0 ? undefined : await this.context.services.findMounter(name)];
-    };
-    return inTime(search(), [[], undefined], SEARCH_PATIENCE);
+  private async findOpener(): Promise<FoundOpener> {
+    const { device } = this.block;
+    if (device === undefined) return { holders: [] };
+    const search = this.context.services.findOpener(device, `drbd${this.device.minor}`, [
+      ...this.names.keys(),
+    ]);
+    return inTime(search, { holders: [] }, SEARCH_PATIENCE);
   }
 
   start(): void {

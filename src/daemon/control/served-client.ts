@@ -325,8 +325,9 @@ export class Client {
 
   private beginEvents(live: boolean, id: number): void {
     const early = { workers: new Set<OtherWorker>(), lines: [] };
-    [this.live, this.lost, this.early] = [live, 0, early];
+    [this.live, this.lost] = [live, 0];
     this.onFollows();
+    this.early = early;
     const use = (snapshots: Iterable<ResourceSnapshot>): void => {
       this.early = undefined;
       this.sendDump(snapshots, id, (snapshot) =>

@@ -5,6 +5,8 @@
 import path from 'node:path';
 import threading from 'node:worker_threads';
 import { type searches } from '../block-device/openers';
+import { type Holder } from '../block-device/holders';
+import { type KernelDevice } from '../block-device/kernel-device';
 
 /** Milliseconds after which a thread counts as hanging. */
 const PATIENCE = 3_000;
@@ -77,10 +79,38 @@ const inThread =
   (...args: Parameters<Searches[Name]>): Promise<ReturnType<Searches[Name]>> =>
     ask({ name, args }) as Promise<ReturnType<Searches[Name]>>;
 
+/** The search that has not begun, with the devices of all who have asked for it. */
+let next: { readonly devices: KernelDevice[]; readonly found: Promise<Holder[][]> } | undefined;
+let last: Promise<unknown> = Promise.resolve();
+
+/** One pass over /proc serves all who ask during the one before it. */
+async function findHolders(own: readonly KernelDevice[]): Promise<Holder[][]> {
+  if (next === undefined) {
+    const devices: KernelDevice[] = [];
+    const found = last.then(() => {
+      next = undefined;
+      return inThread('findHolders')(devices);
+    });
+    [next, last] = [{ devices, found }, found.catch(() => undefined)];
+  }
+  const end = next.devices.push(...own);
+  return (await next.found).slice(end - own.length, end);
+}
+
+/** As `findHolders`, but a device that is mounted here for writing costs no search. */
+async function findStrongestHolders(devices: readonly KernelDevice[]): Promise<Holder[][]> {
+  const mounts = await inThread('writableMountsHere')(devices);
+  const others = devices.filter((_, index) => mounts[index]?.length === 0);
+  const found = others.length === 0 ? [] : await findHolders(others);
+  return mounts.map((own) => (own.length > 0 ? own : (found.shift() ?? [])));
+}
+
 export const openerSearch = {
-  findHolders: inThread('findHolders'),
+  findHolders,
+  mountedHere: inThread('mountedHere'),
   areStillThere: inThread('areStillThere'),
   deviceOfMount: inThread('deviceOfMount'),
-  findMounter: inThread('findMounter'),
+  findOpener: inThread('findOpener'),
+  findStrongestHolders,
   hasOpenForWriting: inThread('hasOpenForWriting'),
 };

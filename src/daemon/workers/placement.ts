@@ -57,6 +57,7 @@ export class Placement {
   private readonly lastWorkers = new Map<string, number>();
   private readonly written = new WeakMap<PlacedResource, string>();
   private count = 0;
+  private claimsInUse = 0;
 
   constructor(
     private readonly files: PlacementFiles,
@@ -121,22 +122,11 @@ export class Placement {
     if (request.command === 'rename-resource')
       return against(this.find(request.newName), ErrorCode.AlreadyExists, cannotRename(request.newName));
     if (request.command !== 'new-path') return undefined;
-    const user = (
-      side: keyof Addresses,
-      isSame: (path: Addresses) => boolean,
-    ): PlacedResource | undefined => {
-      const placed = this.claims.get(`${side} ${addressKey(request[side])}`);
-      return placed?.allPaths.some(isSame) === true ? placed : undefined;
-    };
-    const sameAt = (side: keyof Addresses): PlacedResource | undefined =>
-      user(side, (path) => addressKey(path[side]) === addressKey(request[side]));
+    const local = this.userOf('local', request);
+    const hasBoth = local?.allPaths.some((path) => pathKey(path) === pathKey(request)) === true;
     return (
-      against(
-        user('local', (path) => pathKey(path) === pathKey(request)),
-        ErrorCode.LocalAndPeerAddress,
-      ) ??
-      against(sameAt('local'), ErrorCode.LocalAddress) ??
-      against(sameAt('remote'), ErrorCode.PeerAddress)
+      against(local, hasBoth ? ErrorCode.LocalAndPeerAddress : ErrorCode.LocalAddress) ??
+      against(this.userOf('remote', request), ErrorCode.PeerAddress)
     );
   }
 
@@ -191,8 +181,14 @@ export class Placement {
   }
   private claimPath(placed: PlacedResource, { local, remote }: Addresses, exists: boolean): void {
     if (exists) placed.paths.set(pathKey({ local, remote }), { local, remote });
-    for (const key of [`local ${addressKey(local)}`, `remote ${addressKey(remote)}`])
-      if (exists || this.claims.get(key)?.worker !== placed.worker) this.claims.set(key, placed);
+    for (const side of ['local', 'remote'] as const)
+      if (exists || this.userOf(side, { local, remote }) === undefined)
+        this.claims.set(`${side} ${addressKey({ local, remote }[side])}`, placed);
+  }
+  private userOf(side: keyof Addresses, path: Addresses): PlacedResource | undefined {
+    const key = addressKey(path[side]);
+    const placed = this.claims.get(`${side} ${key}`);
+    return placed?.allPaths.some((one) => addressKey(one[side]) === key) === true ? placed : undefined;
   }
   private empty(placed: PlacedResource): void {
     placed.exists = false;
@@ -221,7 +217,13 @@ export class Placement {
     this.resources.delete(placed.name);
     this.files.remove(placed.name);
     this.prefer(placed.name, placed.worker);
-    if (this.resources.size === 0) this.claims.clear();
+    // Claims are not looked for when they end, but they must not pile up.
+    if (this.claims.size > 2 * this.claimsInUse) this.pruneClaims();
     return true;
+  }
+  private pruneClaims(): void {
+    for (const [key, placed] of this.claims)
+      if (this.resources.get(placed.name) !== placed) this.claims.delete(key);
+    this.claimsInUse = this.claims.size;
   }
 }

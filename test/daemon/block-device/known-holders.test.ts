@@ -8,6 +8,10 @@ function machine(seenBy: number[]) {
   const state = { seenBy, questions: 0, hasChanged: false };
   const known = new KnownHolders(
     {
+      mountedHere: () => {
+        state.questions++;
+        return Promise.resolve(state.seenBy.includes(process.pid) ? [0] : []);
+      },
       areStillThere: (questions) => {
         state.questions += questions.length;
         return Promise.resolve(questions.map(([, { pid }]) => state.seenBy.includes(pid)));

@@ -41,14 +41,17 @@ function processIn(name: string, namespace: number, root: string, table: string)
 
 test('a process that sees only a part of its namespace does not hide the rest', () => {
   const whole = '30 20 7:3 / /srv rw - ext4 /dev/drbd0 rw\n';
-  const found = mountedDevicesOfAll([
-    path.join(proc, 'gone'),
-    processIn('kernel-thread', 1, '/', ''),
-    processIn('in-a-chroot', 1, '/jail', '33 20 0:50 / /run rw - tmpfs tmpfs rw\n'),
-    processIn('shell', 1, '/', whole),
-    processIn('second-shell', 1, '/', whole),
-    processIn('container', 2, '/', '40 39 7:3 / /data rw - ext4 /dev/drbd0 rw\n'),
-  ]);
+  const found = mountedDevicesOfAll(
+    [
+      path.join(proc, 'gone'),
+      processIn('kernel-thread', 1, '/', ''),
+      processIn('in-a-chroot', 1, '/jail', '33 20 0:50 / /run rw - tmpfs tmpfs rw\n'),
+      processIn('shell', 1, '/', whole),
+      processIn('second-shell', 1, '/', whole),
+      processIn('container', 2, '/', '40 39 7:3 / /data rw - ext4 /dev/drbd0 rw\n'),
+    ],
+    [3],
+  );
   const places = [...found].flatMap(([by, loops]) => loops.map(({ point }) => [path.basename(by), point]));
   expect(places).toEqual([
     ['shell', '/srv'],
