@@ -1,24 +1,24 @@
 /** What a worker does with its clients' requests and questions. */
 import { UserSuspensions } from './user-suspensions';
-import { ControlServer, type ControlServerCallbacks } from './control/server';
+import { type ControlServer, type ControlServerCallbacks } from './control/server';
 import { isSuccess } from '../contract/codes';
 import { type MissingBlockDevice } from '../contract/refusals';
 import { missingDeviceText } from '../diagnosis/missing-block-device';
 import { type ControlReply } from '../contract/requests';
-import { BlockDevices } from './block-device/block-devices';
+import { type BlockDevices } from './block-device/block-devices';
 import { withBlockDevices } from './block-device/engine-facts';
 import { down } from './process/down-at-shutdown';
 import { withCertificates } from './network/resource-certificates';
-import { Restarts } from './restart/restarts';
-import { JobServer } from './jobs/job-server';
+import { type Restarts } from './restart/restarts';
+import { type JobServer } from './jobs/job-server';
 import { rangeRefusal } from '../contract/request-ranges';
 import { type ControlEvent } from '../contract/events';
 import { FIRST_WORKER } from '../host-files/worker-files';
 import { dieWithHost } from './workers/die-with-host';
 import { type Worker } from './workers/router';
-import { Workers } from './workers/workers';
+import { type Workers } from './workers/workers';
 import { type DaemonSettings } from './daemon-settings';
-import { assemble } from './assemble';
+import { type assemble } from './assemble';
 
 /** What is made after the control server, which serves nobody until then. */
 export interface Later {

@@ -3,10 +3,10 @@ import { type ExportedDevice } from '../engine/application-io';
 import { type Host } from '../engine/host';
 import { type Disk, type Disks } from '../engine/ports';
 import { belowBackups } from './backup/backup-disk';
-import { DeviceExports } from './exports/device-exports';
+import { type DeviceExports } from './exports/device-exports';
 import { FaultParameters, FaultyDisks } from './disk/fault-injection';
-import { InputQueue } from './network/input-queue';
-import { LabFailures } from './lab-failures/lab-failures';
+import { type InputQueue } from './network/input-queue';
+import { type LabFailures } from './lab-failures/lab-failures';
 import { StackedDisks } from './disk/stacked-disks';
 import { type DaemonSettings } from './daemon-settings';
 
