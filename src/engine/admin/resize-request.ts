@@ -44,7 +44,7 @@ export function resize(device: Device, request: Resize, answer: Answer): void {
   if (geometry !== undefined && device.resource.twopc.remote?.resize?.volume === device.vnr)
     return answer(refuse(StateCode.InTransientState, 'The device is being resized: try again.'));
   const followed = (result: DisksFollowed): void => {
-    const defect = backing === device.backing ? REFUSALS[result] : ErrorCode.NoDisk;
+    const defect = backing.scope.isOver ? ErrorCode.NoDisk : REFUSALS[result];
     if (defect !== undefined) return answer(refuse(defect));
     if (geometry !== undefined && result === 'moved') {
       const layout = `al-stripes = ${geometry.alStripes}, al-stripe-size-kB = ${geometry.alStripeSize4k * 4}`;

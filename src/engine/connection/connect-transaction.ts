@@ -36,9 +36,7 @@ function attemptConnect(connection: Connection): void {
   const { resource, link } = connection;
   const { attempt } = link;
   const stillConnecting = (): boolean =>
-    link.attempt === attempt &&
-    link.phase === 'running' &&
-    connection.now.cstate === ConnectionState.Connecting;
+    !attempt.isOver && link.phase === 'running' && connection.now.cstate === ConnectionState.Connecting;
   if (!stillConnecting()) return;
   const change: ClusterChange = {
     kind: 'connect',

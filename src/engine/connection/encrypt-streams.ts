@@ -33,7 +33,7 @@ export function chooseWish(connection: Connection, path: Path, done: () => void)
   const { ports, settings } = resource.host;
   const { attempt } = link;
   const choose = (wish: EncryptionWish, wasEncrypted = false): void => {
-    if (link.attempt === attempt)
+    if (!attempt.isOver)
       link.encryption = { wish, wasEncrypted, by: options.tls ? 'certificates' : undefined };
     done();
   };

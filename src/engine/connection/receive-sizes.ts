@@ -51,9 +51,9 @@ function answerAfterResize(peerDevice: PeerDevice): void {
   const { resource, session, device, inHandshake } = peerDevice;
   if (inHandshake || resource.twopc.remote?.resize === undefined) return;
   const before = device.size;
-  resource.twopc.remoteEndWaiters.push(() => {
-    if (peerDevice.session === session && device.size > before) sendSizes(peerDevice, 0);
-  });
+  resource.twopc.remoteEndWaiters.push(
+    session.scope.guard(() => device.size > before && sendSizes(peerDevice, 0)),
+  );
 }
 
 /** The size of the device if the size in use on the peer counts as agreed. That of a diskless peer never does. */

@@ -348,10 +348,7 @@ function followFromBehind(peerDevice: PeerDevice, peerRepl: number): HandlerResu
   if (peerRepl === ReplicationState.Ahead) return 'ok';
   if (!isSyncSource(asReplicationState(peerRepl)))
     return reconnectBecause(peerDevice, 'The peer has left Ahead without a resync');
-  const { generation } = connection.link;
   const readOn = pauseReading(connection);
-  resource.soon(() => {
-    if (generation === connection.link.generation) catchUpFromBehind(peerDevice, readOn);
-  });
+  resource.soon(connection.link.streams.guard(() => catchUpFromBehind(peerDevice, readOn)));
   return 'ok';
 }

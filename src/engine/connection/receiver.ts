@@ -60,7 +60,7 @@ function rowsOf(handlers: HandlerTable) {
 /** Returns a test of whether the present attempt still waits for its streams. */
 function whileEstablishing({ link }: Connection): () => boolean {
   const { attempt } = link;
-  return () => link.attempt === attempt && link.phase === 'establishing';
+  return () => !attempt.isOver && link.phase === 'establishing';
 }
 
 function destroy({ data, control }: EstablishedStreams): void {
@@ -176,11 +176,9 @@ export class Receiver {
    */
   endAttempt(connection: Connection): void {
     const { link } = connection;
-    const { attempt } = link;
-    connection.resource.soon(() => {
-      const hasWork = link.phase !== 'down' || connection.now.cstate === ConnectionState.Disconnecting;
-      if (link.attempt === attempt && hasWork) this.cleanUp(connection);
-    });
+    const hasWork = (): boolean =>
+      link.phase !== 'down' || connection.now.cstate === ConnectionState.Disconnecting;
+    connection.resource.soon(link.attempt.guard(() => hasWork() && this.cleanUp(connection)));
   }
 
   /** Drops the streams for a reason; the committed change leads to `cleanUp`. */
@@ -322,8 +320,8 @@ export class Receiver {
   /** Handles all packets that are there, unless a handler pauses the stream. Also called after a pause. */
   readData(connection: Connection): void {
     const { link } = connection;
-    const { generation } = link;
-    while (generation === link.generation && !link.dataPaused) {
+    const { streams } = link;
+    while (!streams.isOver && !link.dataPaused) {
       const status = link.takePostponedPacket() ? 'packet' : link.dataReader.next();
       if (status === 'more') return;
       if (status === 'fault') return this.unreadable(connection, link.dataReader);
@@ -333,10 +331,10 @@ export class Receiver {
   }
   private readControl(connection: Connection): void {
     const { link } = connection;
-    const { generation } = link;
+    const { streams } = link;
     if (link.phase !== 'running') return;
     controlActivity(connection);
-    while (generation === link.generation) {
+    while (!streams.isOver) {
       const status = link.controlReader.next();
       if (status === 'more') return;
       if (status === 'fault') return this.unreadable(connection, link.controlReader);

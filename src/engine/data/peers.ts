@@ -6,6 +6,7 @@ import { type Connection, type PeerDevice, type Resource } from '../model/object
 import { type SectorRange } from '../sector-range';
 import { type PeerDeviceChange } from '../model/state-change';
 import { bitOf, hasNode, NO_NODES } from '../node-mask';
+import { type Scope } from '../scope';
 
 /** Node ids as bits, as in the masks of a write. */
 export const bitsOf = (peers: readonly { readonly peerNodeId: number }[]): number =>
@@ -16,9 +17,9 @@ export const connectedNodes = ({ connections }: Resource): number => bitsOf(conn
 export const isConnectedUpToDate = ({ now, connection }: PeerDevice): boolean =>
   now.pdsk === DiskState.UpToDate && isConnected(connection);
 
-/** `life`: that of the connection when the work began. */
-export const isStillConnected = (connection: Connection, life: number): boolean =>
-  life === connection.io.life && isConnected(connection);
+/** `scope`: that of the connection when the work began. */
+export const isStillConnected = (connection: Connection, scope: Scope): boolean =>
+  !scope.isOver && isConnected(connection);
 
 export const becomesUpToDate = (peer: PeerDeviceChange): boolean =>
   becomes((side) => peer[side].pdsk === DiskState.UpToDate);

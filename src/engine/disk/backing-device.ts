@@ -22,6 +22,7 @@ import { type MetaDataTarget } from './meta-data-writer';
 import { SuperblockWriter } from './superblock-writer';
 import { type DiskLabel } from '../../metadata/disk-label';
 import { removeDisputed } from './disputed-blocks';
+import { Scope } from '../scope';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
@@ -48,6 +49,8 @@ export interface OpenedDisks {
 
 export class BackingDevice implements MetaDataTarget {
   readonly scheduler = this.owner.scheduler;
+  /** Ends when this is no longer the device's disk. */
+  readonly scope = new Scope();
   readonly dataDisk = this.opened.dataDisk;
   readonly metaDisk = this.opened.metaDisk;
   /** The data disk and, if external, the meta-data disk. */

@@ -147,10 +147,10 @@ export function sendInitialParameters(peerDevice: PeerDevice): void {
   sendSyncParameters(peerDevice);
   sendSizes(peerDevice, 0);
   if (!inHandshake || (peerDevice.slot?.bitmapUuid ?? 0n) === 0n) return introduce(peerDevice);
-  const { generation } = connection.link;
-  resource.after(FOR_PEERS_UUIDS, () => {
-    if (generation === connection.link.generation) sendFirstState(peerDevice);
-  });
+  resource.after(
+    FOR_PEERS_UUIDS,
+    connection.link.streams.guard(() => sendFirstState(peerDevice)),
+  );
 }
 
 export function sendFirstState(peerDevice: PeerDevice): void {

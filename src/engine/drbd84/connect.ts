@@ -28,11 +28,11 @@ const LOOK_AGAIN = 5;
 /** Called after authentication, when P_PROTOCOL has been sent. */
 export function beginConnecting(connection: Connection): void {
   const { resource, link } = connection;
-  const { generation } = link;
+  const { streams } = link;
   beginSession(connection);
   const readOn = pauseUntilTask(connection);
   const announce = (): void => {
-    if (generation !== link.generation) return;
+    if (streams.isOver) return;
     if (isChangingUuid(resource)) return void resource.after(LOOK_AGAIN, announce);
     beginHandshake(connection);
     if (connection.peerDevices.length === 0) commitConnect(connection);

@@ -42,11 +42,11 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
     onSizes?.(StateCode.IsDiskless);
     return result;
   }
-  const { generation } = connection.link;
+  const { streams } = connection.link;
   const room = device.backing?.maxSectors;
   const readOn = pauseUntilTask(connection);
   const goOn = (): void => {
-    if (generation === connection.link.generation) followSizes(peerDevice, packet, room);
+    if (!streams.isOver) followSizes(peerDevice, packet, room);
     readOn();
   };
   if (now.repl > ReplicationState.Established) goOn();
@@ -85,9 +85,9 @@ function resyncNewStorage(peerDevice: PeerDevice): void {
   if ((isSource ? device.now.disk : now.pdsk) !== DiskState.UpToDate)
     return void connectAgain(connection, 'The source of the new storage is not UpToDate');
   if (!isSource) return awaitSyncUuid(peerDevice);
-  const { generation } = connection.link;
+  const { streams } = connection.link;
   storeSyncUuid(peerDevice, () => {
-    if (generation !== connection.link.generation || now.repl !== ReplicationState.Established) return;
+    if (streams.isOver || now.repl !== ReplicationState.Established) return;
     setState(peerDevice, { repl: ReplicationState.SyncSource }, { tag: 'resize', hard: true, verbose: true });
   });
 }

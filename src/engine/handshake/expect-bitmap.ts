@@ -15,11 +15,12 @@ const waits = (peer: PeerDevice): boolean => exchangesBitmaps(peer) && peer.sess
 /** If no bitmap arrives in time, the nodes reconnect and compare everything again. */
 export function expectBitmap(connection: Connection, peerDevices: readonly PeerDevice[]): void {
   const { resource, link } = connection;
-  const { attempt } = link;
-  const timer = resource.after(PATIENCE_MILLISECONDS, () => {
-    if (link.attempt === attempt && link.up && peerDevices.some(waits))
-      reconnectBecause(connection, 'No bitmap for the resync');
-  });
+  const timer = resource.after(
+    PATIENCE_MILLISECONDS,
+    link.attempt.guard(() => {
+      if (link.up && peerDevices.some(waits)) reconnectBecause(connection, 'No bitmap for the resync');
+    }),
+  );
   // A later resync has a timeout of its own.
   whenStateChanges(resource, () => {
     if (peerDevices.some(exchangesBitmaps)) return false;

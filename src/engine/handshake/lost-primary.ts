@@ -134,7 +134,7 @@ export function onPeerDagtag(connection: Connection, packet: PacketOf<'P_PEER_DA
   }
   const { attempt } = link;
   link.pauseData();
-  const isOver = (): boolean => link.attempt !== attempt || !link.up;
+  const isOver = (): boolean => attempt.isOver || !link.up;
   const goOn = (): void => {
     if (isOver()) return;
     if (lost.lostPrimary !== undefined) lost.lostPrimary.lostBeforeBy |= nodeBit(connection.peerNodeId);

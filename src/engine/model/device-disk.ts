@@ -33,6 +33,7 @@ export function dropBitmapSlots({ peerDevices }: Device): void {
   for (const peer of peerDevices) peer.bitmapSlot = -1;
 }
 export function noteDiskClosed(device: Device): void {
+  device.backing?.scope.end();
   device.backing = undefined;
   device.io.resetDiskCounters();
   dropBitmapSlots(device);

@@ -18,6 +18,7 @@ import { SentWrites } from './sent-writes';
 import { type MovableTimer } from './waiters';
 import { type WriteRequest } from './write-request';
 import { type MemoryShare } from '../memory-budget';
+import { Scope } from '../scope';
 
 export class ResourceIo {
   /** `retained`: the data of completed writes, until they are on stable storage (retained-data.ts). */
@@ -87,13 +88,13 @@ export class ConnectionIo {
   lastJoin = 0;
   /** Data of received writes that are not on the disk yet, and the pause of the data stream while there are too many. */
   bufferedBytes = 0;
-  bufferPause: { readonly generation: number; timer: TimerHandle } | undefined;
+  bufferPause: { readonly streams: Scope; timer: TimerHandle } | undefined;
   /** Submitted peer writes and reads whose disk I/O is in flight. */
   activeDiskIo = 0;
   /** The cleanup of a lost connection waits for `activeDiskIo` to become 0. */
   private idleWaiter: (() => void) | undefined;
-  /** Incremented at each cleanup: work that began on an earlier connection sends no replies. */
-  life = 0;
+  /** Ends at each cleanup: work that began on an earlier connection sends no replies. */
+  scope = new Scope();
   /** Reads for the peer that wait for a dagtag of some Primary. */
   readonly dagtagWaiters: PeerRead[] = [];
   /** Writes were dropped because we had no disk, so their peer acks match nothing. */

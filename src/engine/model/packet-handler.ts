@@ -52,11 +52,8 @@ export const onVolume = decodingFor(({ connection }: PeerDevice) => connection);
 /** No further packet of the data stream is handled until the returned function is called. After the connection's end that does nothing. */
 export function pauseReading(connection: Connection): () => void {
   const { link, resource } = connection;
-  const { generation } = link;
   link.pauseData();
-  return () => {
-    if (generation === link.generation) resource.host.actions.resumeReading(connection);
-  };
+  return link.streams.guard(() => resource.host.actions.resumeReading(connection));
 }
 
 /** Ends the connection and goes StandAlone: trying again would end the same way. */
@@ -124,7 +121,7 @@ export function handleWhen(
   readOn: () => void,
 ): HandlerResult {
   const { link, resource } = connection;
-  const { generation } = link;
-  whenState(resource, () => generation !== link.generation || isReady(), readOn);
+  const { streams } = link;
+  whenState(resource, () => streams.isOver || isReady(), readOn);
   return 'again';
 }

@@ -19,6 +19,7 @@ import {
 import { type HandshakeTurn } from './handshake-turns';
 import { type HeldStream } from './held-stream';
 import { countedOfQueue, type MemoryShare } from '../memory-budget';
+import { Scope } from '../scope';
 
 /** The phase of a connection's two TCP streams (engine.md 5.1-5.3). */
 export type LinkPhase =
@@ -100,10 +101,10 @@ export class PeerLink {
   /** The current data packet is handled again when reading resumes. */
   private retryPacket = false;
 
-  /** Incremented for each attempt to connect, so that work planned for an earlier attempt can be ignored. */
-  attempt = 0;
-  /** Bumped whenever the streams are dropped: late callbacks compare it. */
-  generation = 0;
+  /** Ends when the next attempt to connect begins. */
+  attempt = new Scope();
+  /** Ends when the streams are dropped or replaced. */
+  streams = new Scope();
   /** All these timers end with the streams. */
   private readonly timers = new Map<LinkTimer, TimerHandle | undefined>();
   private data: ByteStream | undefined;
@@ -154,7 +155,7 @@ export class PeerLink {
   beginAttempt(): boolean {
     const { pauseBeforeRetry } = this;
     [this.pauseBeforeRetry, this.disconnect] = [false, undefined];
-    this.attempt++;
+    this.attempt = this.attempt.renewed();
     return pauseBeforeRetry;
   }
   delayNextAttempt(): void {
@@ -172,8 +173,8 @@ export class PeerLink {
     this.retryPacket = false;
     this.data = data.stream;
     this.control = control.stream;
-    const generation = ++this.generation;
-    const live = (): boolean => generation === this.generation;
+    const streams = (this.streams = this.streams.renewed());
+    const live = (): boolean => !streams.isOver;
     events.onAdopted();
     this.read(control, this.controlReader, live, events.onControlReadable, events.onControlClosed);
     if (live()) this.read(data, this.dataReader, live, events.onDataReadable, events.onDataClosed);
@@ -181,7 +182,7 @@ export class PeerLink {
 
   /** Gives the streams back to those that were adopted, with the bytes that follow the last packet. */
   giveBack(data: HeldStream, control: HeldStream): void {
-    this.generation++;
+    this.streams = this.streams.renewed();
     this.forget();
     data.takeBack(this.dataReader.takeBacklog());
     control.takeBack(this.controlReader.takeBacklog());
@@ -235,7 +236,7 @@ export class PeerLink {
 
   /** Lets what is queued leave, then closes; used when the peer is to read the last packet. */
   closeGently(): void {
-    this.generation++;
+    this.streams = this.streams.renewed();
     // The control stream first: the peer treats its loss as a network failure, which is what we want it to see.
     this.control?.end();
     this.data?.end();
@@ -254,7 +255,7 @@ export class PeerLink {
     this.control?.reset?.();
   }
   close(): void {
-    this.generation++;
+    this.streams = this.streams.renewed();
     this.control?.destroy();
     this.data?.destroy();
     this.forget();

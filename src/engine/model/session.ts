@@ -7,6 +7,7 @@ import { type BitmapReceiver } from '../../wire/bitmap-transfer';
 import { type NodeMask } from '../node-mask';
 import { type VotersReport } from './voters-report';
 import { type CopyRecord } from '../../metadata/copy-record';
+import { Scope } from '../scope';
 
 /** A Primary has replaced one current UUID by the next, without the `weak` nodes. */
 export interface CreatedUuid {
@@ -30,6 +31,7 @@ export type Handshake = 'awaiting-state' | 'retry' | 'disconnect' | StagedPeerSt
 export type AttachAnswer = 'awaited' | 'no-result' | ReplicationState;
 
 export class Session {
+  readonly scope = new Scope();
   // --- the handshake
   /** While a handshake is in progress, our UUIDs must not change. */
   handshake: Handshake | undefined;

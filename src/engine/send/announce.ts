@@ -252,7 +252,7 @@ function sendWhenStored(peerDevice: PeerDevice, sendUuidsNow: () => void): void 
   const { session } = peerDevice;
   const held = (session.behindUuids ??= []);
   syncMetadata(peerDevice.device, (error) => {
-    if (peerDevice.session !== session) return;
+    if (session.scope.isOver) return;
     if (session.behindUuids === held) session.behindUuids = undefined;
     if (error === 0) sendUuidsNow();
     for (const send of held.splice(0)) sendBehindUuids(peerDevice, send);

@@ -16,7 +16,7 @@ export function persistSize(device: Device): void {
   backing.bitmapWriter.writeDirty((error) => {
     if (backing.sizeToPersist !== size) return;
     backing.sizeToPersist = undefined;
-    if (error !== 0 || device.backing !== backing) return;
+    if (error !== 0 || backing.scope.isOver) return;
     backing.superblock.effectiveSize = size;
     backing.writeSuperblock();
   });

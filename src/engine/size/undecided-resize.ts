@@ -9,12 +9,11 @@ export const awaitsNewSize = ({ resource: { twopc }, vnr }: Device): boolean =>
 export function handleWithNewSize(peerDevice: PeerDevice): HandlerResult {
   const { connection, device, resource } = peerDevice;
   const { size } = device;
-  const { generation } = connection.link;
+  const { streams } = connection.link;
   const readOn = pauseReading(connection);
   const goOn = (): void => {
     if (device.size > size) readOn();
-    else if (generation === connection.link.generation)
-      reconnectBecause(peerDevice, 'The commit of a resize has not arrived');
+    else if (!streams.isOver) reconnectBecause(peerDevice, 'The commit of a resize has not arrived');
   };
   resource.twopc.remoteEndWaiters.push(() => resource.soon(goOn));
   return 'again';

@@ -7,7 +7,7 @@ import { sendInitialParameters } from '../send/announce';
 /** Sends sizes, UUIDs and state of every volume. */
 export function beginHandshake({ peerDevices }: Connection): void {
   for (const peerDevice of peerDevices) {
-    peerDevice.session = new Session();
+    beginSession(peerDevice);
     peerDevice.session.handshake = 'awaiting-state';
     peerDevice.session.writtenBefore = peerDevice.device.io.writtenSectors;
   }
@@ -35,7 +35,7 @@ export function endHandshake({ peerDevices }: Connection): void {
 /** The connect was aborted, or the connection is lost. */
 export function endSession(connection: Connection | undefined): void {
   if (connection === undefined) return;
-  for (const peerDevice of connection.peerDevices) peerDevice.session = new Session();
+  for (const peerDevice of connection.peerDevices) beginSession(peerDevice);
   wakeStateWaiters(connection.resource);
 }
 
@@ -46,4 +46,9 @@ export function compareAtNextState({ session }: PeerDevice): void {
 
 export function noteStateCompared({ session }: PeerDevice): void {
   session.considerResync = false;
+}
+
+function beginSession(peerDevice: PeerDevice): void {
+  peerDevice.session.scope.end();
+  peerDevice.session = new Session();
 }

@@ -29,10 +29,10 @@ export function onPrepareInTurn(from: Connection, packet: Prepare): void {
 
 /** Pauses reading. Returns a function that runs `action` and resumes, unless the connection has ended by then. */
 function putOff(from: Connection, action: () => void): () => void {
-  const { generation } = from.link;
+  const unlessEnded = from.link.streams.guard(action);
   const readOn = pauseReading(from);
   return () => {
-    if (generation === from.link.generation) action();
+    unlessEnded();
     readOn();
   };
 }

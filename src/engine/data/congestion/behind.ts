@@ -22,12 +22,12 @@ export function catchUpFromBehind(
 ): void {
   const { device, resource, connection } = peerDevice;
   const { repl } = peerDevice.now;
-  const { life } = connection.io;
-  const step = (next: (backing: BackingDevice) => void) => (): void => {
-    if (life !== connection.io.life) return;
-    if (peerDevice.now.repl === repl && device.backing !== undefined) next(device.backing);
-    else done();
-  };
+  const { scope } = connection.io;
+  const step = (next: (backing: BackingDevice) => void) =>
+    scope.guard(() => {
+      if (peerDevice.now.repl === repl && device.backing !== undefined) next(device.backing);
+      else done();
+    });
   const awaitOldWrites = step(() => {
     if (connection.io.activeDiskIo > 0) resource.after(BUSY_MILLISECONDS, awaitOldWrites);
     else runBeforeResyncHelper(peerDevice, 'target', storeBitmap, done);

@@ -68,7 +68,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   /** Bytes of `data` in the memory share of the connection. */
   private counted = 0;
   backing: BackingDevice | undefined;
-  private readonly life = this.peerDevice.connection.io.life;
+  private readonly scope = this.peerDevice.connection.io.scope;
   /** The verify that ran when the request came: a scrub requests digests too, and those must not count for a later verify. */
   private readonly verify = verifyTargetOf(this.peerDevice);
   /** Undefined: the block has data. Otherwise it is zeros, followed by a hole of this many blocks. */
@@ -110,7 +110,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   private read(): void {
     const { device, connection } = this.peerDevice;
-    if (this.life !== connection.io.life) return this.end();
+    if (this.scope.isOver) return this.end();
     const { backing } = device;
     if (backing === undefined || !this.mayServe(backing) || this.mayBeTooOld) {
       this.refuse(this.mayBeTooOld ? 'repairing' : 'failed');
@@ -143,11 +143,11 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
     const { device, connection } = this.peerDevice;
     const { backing } = this;
     // The connection is gone, so do not wait: the write ahead may itself wait for this connection's cleanup.
-    if (this.life !== connection.io.life) return this.conclude(true);
+    if (this.scope.isOver) return this.conclude(true);
     if (device.io.intervals.mustWait(this, CONFLICTING)) return void device.io.conflicts.push(this);
     if (backing === undefined) return;
     // The disk was detached while this read waited for a write, or that write has failed.
-    if (device.backing !== backing || backing.closed || !this.mayServe(backing)) return this.conclude(true);
+    if (backing.scope.isOver || backing.closed || !this.mayServe(backing)) return this.conclude(true);
     backing.hold();
     if (this.isForHole) return this.lookForHole(backing);
     this.data = pooledMemory(this.sectors * 512);
@@ -180,7 +180,7 @@ class ServedRead implements PeerRead, Interval, DiskWaiter {
   }
   private conclude(failed: boolean, outcome: ReadErrorOutcome = 'failed'): void {
     const { connection } = this.peerDevice;
-    if (isStillConnected(connection, this.life)) {
+    if (isStillConnected(connection, this.scope)) {
       if (failed) this.refuse(outcome);
       else this.reply();
     }
@@ -298,11 +298,11 @@ export function serveNextData(peerDevice: PeerDevice, request: BlockRequest): vo
   const { device, connection } = peerDevice;
   const backing = upToDateBacking(device);
   const { sector } = request;
-  const { life } = connection.io;
+  const { scope } = connection.io;
   const reply = (offset: number): void => {
     const digest = new Uint8Array(8);
     new DataView(digest.buffer).setBigUint64(0, BigInt(offset));
-    if (isStillConnected(connection, life))
+    if (isStillConnected(connection, scope))
       connection.link.sendData({ type: 'P_OV_REPLY', ...fieldsOf(peerDevice, request), digest });
   };
   if (backing === undefined || sector >= device.size) return reply(0);

@@ -147,7 +147,7 @@ class Repairs {
   private giveUp(failed: readonly Omit<Suspect, 'failures'>[] = this.suspects): void {
     const { device, backing } = this;
     this.suspects = [];
-    for (const { sector, sectors, place } of device.backing === backing ? failed : []) {
+    for (const { sector, sectors, place } of backing.scope.isOver ? [] : failed) {
       backing.setInAllSlots(sector, sectors);
       handleDiskError(device, place, 'data');
     }

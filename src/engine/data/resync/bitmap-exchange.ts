@@ -128,10 +128,10 @@ const PATIENCE_MILLISECONDS = 3000;
  */
 function compareAgainIfItWaits(peerDevice: PeerDevice): void {
   const { connection, resource } = peerDevice;
-  const { life } = connection.io;
+  const { scope } = connection.io;
   resource.after(PATIENCE_MILLISECONDS, () => {
     const { session, now } = peerDevice;
-    if (session.lastReplState !== ReplicationState.WFBitMapS || life !== connection.io.life) return;
+    if (session.lastReplState !== ReplicationState.WFBitMapS || scope.isOver) return;
     // We may have asked for a resync since, but the peer does not send its bitmap twice.
     const waitsToo = now.repl === ReplicationState.WFBitMapT && session.peerBitmap.isAwaited;
     if (waitsToo || actsAsEstablished(now.repl))

@@ -132,7 +132,7 @@ class ResyncWrite extends ResyncInterval {
   readonly overwritten = this.request.overwritten;
   private readonly run = this.request.run;
   private readonly device = this.source.device;
-  private readonly life = this.source.connection.io.life;
+  private readonly scope = this.source.connection.io.scope;
   private readonly data: ReceivedData | NoData;
   constructor(
     private readonly request: ResyncRequest,
@@ -165,7 +165,7 @@ class ResyncWrite extends ResyncInterval {
   }
   retryAfterConflict(): void {
     const { sector, sectors } = this;
-    if (this.life !== this.source.connection.io.life) return this.finish(true, false);
+    if (this.scope.isOver) return this.finish(true, false);
     if (this.mustWait()) return void this.device.io.conflicts.push(this);
     // The disk was detached while the data were in transit, or waited for a write.
     if (this.backing.closed) return this.finish(false, false);
@@ -220,7 +220,7 @@ class ResyncWrite extends ResyncInterval {
     if (inSync) setInSync(run, request);
     else if (ok) run.askAgainFor(request);
     else run.noteFailed(request.sectors);
-    const alive = this.life === connection.io.life;
+    const alive = !this.scope.isOver;
     if (alive) acknowledge(peerDevice, request, inSync);
     wakeConflicts(this.device);
     connection.io.endDiskIo();

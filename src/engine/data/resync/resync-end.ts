@@ -37,11 +37,11 @@ import { hasItFromStableSource, noteResyncEnd, noteUnstableSource } from './sour
 export function passEnded(run: TargetRun, backing: BackingDevice, again: () => void): void {
   const { peerDevice } = run;
   const { device, connection } = peerDevice;
-  const { life } = connection.io;
+  const { scope } = connection.io;
   if (run.stage.kind !== 'asking') return;
   const stage = run.enter('finishing');
   // A resync that was paused meanwhile goes on with another pass. One that was replaced is stopped.
-  const isOver = (): boolean => run.stage !== stage || life !== connection.io.life;
+  const isOver = (): boolean => run.stage !== stage || scope.isOver;
   const finish = (): void => {
     if (!isOver()) finishAsTarget(run, again);
   };

@@ -24,8 +24,8 @@ const BUSY_MILLISECONDS = 100;
 /** Returns a test whether this resync decision still stands: it may be replaced by another, with its own bitmap exchange, during a wait. */
 export function watchDecision(peerDevice: PeerDevice): () => boolean {
   const { connection, decision } = peerDevice;
-  const { life } = connection.io;
-  return () => life === connection.io.life && decision === peerDevice.decision;
+  const { scope } = connection.io;
+  return () => !scope.isOver && decision === peerDevice.decision;
 }
 
 /** Runs the before-resync handler, then starts the resync unless the connection's state has changed meanwhile. */

@@ -207,12 +207,12 @@ function readForChecksum(run: TargetRun, request: ResyncRequest): void {
   );
   if (backing === undefined || hash === undefined) return transmit(run, request, undefined);
   const data = new Uint8Array(request.sectors * 512);
-  const { life } = connection.io;
+  const { scope } = connection.io;
   run.countWork(1);
   const waiter = backing.holdUntil((error) => {
     run.countWork(-1);
     // Sent even if the resync was paused meanwhile: a request that counts as in flight needs a reply.
-    if (!isStillConnected(connection, life)) return;
+    if (!isStillConnected(connection, scope)) return;
     // Only a request without a digest is told of a hole.
     const isEmpty = skipsHoles(run.peerDevice, run.total) && isZero(data);
     transmit(run, request, error === 0 && !isEmpty ? hash.digest(data) : undefined);

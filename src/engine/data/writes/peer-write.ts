@@ -58,7 +58,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
   private readonly flags: number;
   readonly idHigh: number;
   readonly idLow: number;
-  private readonly life = this.peerDevice.connection.io.life;
+  private readonly scope = this.peerDevice.connection.io.scope;
   /** The UUID at the write's arrival. Its peer ack may come after the next current UUID. */
   private readonly uuid = presentBasis(this.peerDevice.device);
   /** `DeviceIo.resyncMarks` when this write arrived: if it has changed, a resync may have touched these blocks. */
@@ -167,7 +167,7 @@ export class IncomingWrite implements PeerWrite, Interval, LocalWrite, DiskWaite
     this.finish('failed');
   }
   private get alive(): boolean {
-    return this.life === this.peerDevice.connection.io.life;
+    return !this.scope.isOver;
   }
   private get getsPeerAck(): boolean {
     return this.alive && this.peerDevice.connection.capabilities.knowsThirdNodes;

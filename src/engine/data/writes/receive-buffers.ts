@@ -15,10 +15,10 @@ export function takeBuffer(connection: Connection, bytes: number, purpose: 'writ
   const { io, link } = connection;
   io.buffers.add(bytes);
   if (purpose === 'write') io.bufferedBytes += bytes;
-  if (io.bufferPause?.generation === link.generation || !isOverLimit(connection)) return;
+  if (io.bufferPause?.streams.isOver === false || !isOverLimit(connection)) return;
   link.pauseData();
   io.bufferPause?.timer.cancel();
-  io.bufferPause = { generation: link.generation, timer: resumeLater(connection) };
+  io.bufferPause = { streams: link.streams, timer: resumeLater(connection) };
 }
 
 export function releaseBuffer(connection: Connection, bytes: number, purpose: 'write' | 'read'): void {
@@ -43,10 +43,8 @@ function resumeLater(connection: Connection, waited = 0): TimerHandle {
 
 /** Resumes in a separate task, because a write may finish while a packet is being handled. */
 function resume(connection: Connection): void {
-  const { io, link, resource } = connection;
-  const generation = io.bufferPause?.generation;
+  const { io, resource } = connection;
+  const streams = io.bufferPause?.streams;
   io.bufferPause = undefined;
-  resource.soon(() => {
-    if (generation === link.generation) resource.host.actions.resumeReading(connection);
-  });
+  resource.soon(() => streams?.isOver === false && resource.host.actions.resumeReading(connection));
 }

@@ -40,13 +40,13 @@ export function finishEpochs(connection: Connection): void {
 
 function flushDisks(connection: Connection, epoch: ReceiveEpoch, barrier: number): void {
   const { io, resource } = connection;
-  const { life } = io;
+  const { scope } = io;
   epoch.flushing = true;
   io.beginDiskIo();
   const batch = new DiskBatch((error) => {
     if (error !== 0) logLine(resource, 'info', `local disk FLUSH FAILED with status ${error}`);
     if (flushUnsupported(error)) resource.io.writeOrdering = 'drain';
-    if (life === io.life) {
+    if (!scope.isOver) {
       epoch.flushing = false;
       const isLost = flushFailed(error) || epoch.cached.some((write) => write.isLost);
       if (isLost && tellsByDisconnecting(connection))

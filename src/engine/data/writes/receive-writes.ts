@@ -106,19 +106,17 @@ export function receiveWrite(peerDevice: PeerDevice, packet: ReceivedWrite): Han
 /** Before 8.4.3 a flush comes as a write without data. A barrier has preceded it if any write has completed since the last one. */
 function receiveFlush(peerDevice: PeerDevice, packet: ReceivedWrite): HandlerResult {
   const { device, connection } = peerDevice;
-  const { life } = connection.io;
   const epoch = openEpoch(connection);
   const backing = writableBacking(device);
   epoch.size++;
   epoch.active++;
-  const finish = (ok: boolean): void => {
-    if (life !== connection.io.life) return;
+  const finish = connection.io.scope.guard((ok: boolean): void => {
     if (!ok) sendAck(peerDevice, 'P_NEG_ACK', packet);
     else if (packet.flags & DP.SEND_WRITE_ACK) sendAck(peerDevice, 'P_WRITE_ACK', packet);
     else if (packet.flags & DP.SEND_RECEIVE_ACK) sendAck(peerDevice, 'P_RECV_ACK', packet);
     epoch.active--;
     finishEpochs(connection);
-  };
+  });
   if (backing === undefined) finish(false);
   else flushData(device, backing, (error) => finish(!flushFailed(error)));
   return 'ok';
@@ -218,7 +216,7 @@ function positionDescribesDisk({ io }: Connection): boolean {
 /** Steps 5 and 7-9 of engine.md 6.1: the streams are gone. */
 export function drainConnection(connection: Connection, done: () => void): void {
   const { io, resource } = connection;
-  io.life++;
+  io.scope = io.scope.renewed();
   if (!positionDescribesDisk(connection)) connection.lostPrimary?.inSync.clear();
   if (io.activeDiskIo > 0) setUnackedBits(connection);
   for (const peerDevice of connection.peerDevices) {
