@@ -119,7 +119,7 @@ export class Daemon {
       unflushed: () => this.exports.unflushedDevices(),
     };
     await this.restarts.beforeEnd();
-    const others = this.workers?.stop(parting.hurry) ?? [];
+    const others = this.workers?.stop(parting) ?? [];
     this.blockDevices?.freezes.thawAll();
     await afterLastUsers(devices, parting);
     this.restarts.end();

@@ -150,3 +150,31 @@ withDevices('resync-after and the limit on parallel resyncs hold across workers'
     TWO,
   ),
 );
+
+withDevices('resources that share a device for their meta-data, or are stacked, come up in one worker', () =>
+  DeviceLab.run(
+    '--hosts 1 --resources 0',
+    async (lab) => {
+      const resource = (name: string, minor: number, disk: string, meta: string): string =>
+        `resource ${name} { device minor ${minor}; disk "${disk}"; meta-disk ${meta};
+           on alpha { node-id 0; address 127.0.0.1:${7700 + minor}; } }\n`;
+      const shared = [0, 1].map((n) =>
+        resource(`s${n}`, n, `${lab.folder}/d${n}`, `"${lab.folder}/meta"[${n}]`),
+      );
+      fs.appendFileSync(lab.lab.configFile, shared.join('') + resource('upper', 2, '/dev/drbd0', 'internal'));
+      await lab.sh(`truncate -s 16M d0 d1 && truncate -s 256M meta
+        on alpha drbdadm create-md --force s0 s1 && on alpha drbdadm up s0 s1 && on alpha drbdadm primary --force s0
+        on alpha drbdadm create-md --force upper`);
+      const events = new Running(['drbdsetup', 'events2'], { env: lab.env('alpha') });
+      await until('the dump', () => events.stdout.includes('exists -'));
+      await lab.sh('on alpha drbdadm up upper && on alpha drbdadm primary --force upper');
+      await until('the promotion', () => /name:upper role:Primary/.test(events.stdout));
+      events.child.kill();
+      expect(events.stdout.match(/^(create|destroy) resource/gm)).toEqual(['create resource']);
+      expect(['s0', 's1', 'upper'].map((name) => workerOf(runOf(lab), name) ?? 1)).toEqual([1, 1, 1]);
+      expect(await lab.sh('on alpha drbdadm dstate s1')).toBe('Inconsistent');
+      await lab.sh('on alpha drbdadm down upper');
+    },
+    TWO,
+  ),
+);

@@ -16,7 +16,7 @@ const LONGEST_WAIT = 86_400;
 /** Milliseconds between two looks. */
 const LOOK = 100;
 /** Milliseconds after which `onWaiting` is called again. */
-const REMIND = 20_000;
+export const REMIND = 20_000;
 /** Milliseconds without a request after which writing back counts as stuck: peers that do not answer are gone by then. */
 const STUCK = 15_000;
 /** Milliseconds for the last writing back, before users lose their devices. */

@@ -1,4 +1,5 @@
 /** Sends each request to the worker that has its resource. A new resource gets a worker here, and a stacked one joins that of the lower one. */
+import { setTimeout as pause } from 'node:timers/promises';
 import { ErrorCode, isSuccess } from '../../contract/codes';
 import { type DumpScope } from '../../contract/messages';
 import { type Attach, type ControlReply, type ControlRequest } from '../../contract/requests';
@@ -36,12 +37,19 @@ const NOT_STORED = refuse(
   'The run directory is full. Free some space there, and try again.',
 );
 
-/** Nothing is lost if it is taken down and set up again. */
-const isBlank = (snapshot: ResourceSnapshot): boolean =>
+/** Milliseconds: between two looks whether a resource's other requests are answered, and for how long. */
+const [LOOK, PATIENCE] = [5, 10_000];
+
+/** Nobody notices if it is taken down and set up again. */
+const isUnused = (snapshot: ResourceSnapshot): boolean =>
   snapshot.info.role !== Role.Primary &&
   !isOpen(snapshot) &&
-  snapshot.devices.every(({ disk }) => disk === undefined) &&
   snapshot.connections.every(({ info }) => info.connection === ConnectionState.StandAlone);
+
+const hasIndex = ({ metaIndex }: Pick<Attach, 'metaIndex'>): boolean => metaIndex >= 0;
+
+const apart = (file: string, resource: string): string =>
+  `${file} may belong to another worker of the daemon than ${resource}. Take ${resource} down and up again, or set UDRBD_WORKERS=1.`;
 
 export class Router {
   /** Of each resource that may be about to move: the requests that wait for that. */
@@ -57,8 +65,12 @@ export class Router {
   route(request: ControlRequest, respond: Respond, caller: Caller): void {
     const scope = 'resource' in request ? request.resource : { minor: request.minor };
     const placed = this.placement.find(scope) ?? this.place(request);
-    if (placed === undefined)
-      return this.pool.get(this.placement.workerOf(scope)).request(request, respond, caller);
+    if (placed === undefined) {
+      const last = this.placement.workerOf(scope);
+      return this.pool
+        .get(this.pool.choices().includes(last) ? last : FIRST_WORKER)
+        .request(request, respond, caller);
+    }
     const waiting = this.held.get(placed);
     if (waiting !== undefined) return void waiting.push(() => this.route(request, respond, caller));
     if (request.command === 'attach' && !this.pool.isSingle)
@@ -91,7 +103,10 @@ export class Router {
     else this.pool.get(placed.worker).request(request, answer, caller);
   }
 
-  /** A stacked disk is reached within its worker. From another one it is an ordinary block device, if the host makes those. */
+  /**
+   * A stacked disk is reached within its worker, and from another one only as a block device. One process claims a device with indexed
+   * meta-data for all who share it, so those resources belong in the first worker.
+   */
   private async attach(
     placed: PlacedResource,
     request: Attach,
@@ -101,10 +116,22 @@ export class Router {
     const waiting: (() => void)[] = [];
     this.held.set(placed, waiting);
     const lower = await this.lowerResource(request.backingDevice);
-    const isApart = lower !== undefined && lower.worker !== placed.worker;
-    const refusal = isApart ? await this.join(placed, lower, request, caller) : undefined;
+    const wanted = hasIndex(request) ? FIRST_WORKER : (lower?.worker ?? placed.worker);
+    let refusal = wanted === placed.worker ? undefined : await this.moveIfUnused(placed, wanted, caller);
+    if (
+      lower !== undefined &&
+      lower.worker !== placed.worker &&
+      (await deviceNumber(request.backingDevice)) === undefined
+    )
+      refusal ??= refuse(ErrorCode.OpenBackingDevice, apart(request.backingDevice, placed.name));
+    const explain: Respond = (reply) =>
+      respond(
+        hasIndex(request) && reply.code === ErrorCode.MetaDeviceClaimed
+          ? { ...reply, infoTexts: [...reply.infoTexts, apart(request.metaDevice, placed.name)] }
+          : reply,
+      );
     this.held.delete(placed);
-    if (refusal === undefined) this.send(placed, request, respond, caller);
+    if (refusal === undefined) this.send(placed, request, explain, caller);
     else respond(refusal);
     for (const goOn of waiting) goOn();
   }
@@ -118,21 +145,20 @@ export class Router {
     const found = await deviceAt(file, { device, devices, nodeDirectory: pool.nodeDirectory });
     return found && placement.find(found.resourceName);
   }
-  private async join(
-    upper: PlacedResource,
-    lower: PlacedResource,
-    { backingDevice }: Attach,
+  /** Resolves with a refusal if the move has failed half way. */
+  private async moveIfUnused(
+    placed: PlacedResource,
+    worker: number,
     caller: Caller,
   ): Promise<ControlReply | undefined> {
+    for (let waited = 0; placed.requests.size > 0 && waited < PATIENCE; waited += LOOK) await pause(LOOK);
     const [snapshot] = await new Promise<readonly ResourceSnapshot[]>((resolve) =>
-      this.pool.get(upper.worker).dump(upper.name, resolve),
+      this.pool.get(placed.worker).dump(placed.name, resolve),
     );
-    if (snapshot === undefined) return undefined;
-    if (isBlank(snapshot) && upper.requests.size === 0)
-      return this.move(upper, snapshot, lower.worker, caller);
-    if ((await deviceNumber(backingDevice)) !== undefined) return undefined;
-    const text = `${backingDevice} is a volume of ${lower.name}, which another worker of the daemon serves. Take ${upper.name} down and up again, or set UDRBD_WORKERS=1.`;
-    return refuse(ErrorCode.OpenBackingDevice, text);
+    if (snapshot === undefined || !isUnused(snapshot) || placed.requests.size > 0) return undefined;
+    for (const disk of snapshot.devices.flatMap((device) => device.disk ?? []))
+      if (hasIndex(disk) || (await this.lowerResource(disk.backingDevice)) !== undefined) return undefined;
+    return this.move(placed, snapshot, worker, caller);
   }
   private async move(
     placed: PlacedResource,
@@ -144,10 +170,14 @@ export class Router {
       new Promise((resolve) => this.send(placed, request, resolve, caller));
     const keepsItPlaced = { command: 'new-resource', resource: placed.name, nodeId: 0, options: {} } as const;
     this.placement.begin(placed, keepsItPlaced);
+    const attaches = snapshot.devices.flatMap(({ minor, disk }): Attach[] =>
+      disk ? [{ command: 'attach', minor, ...disk }] : [],
+    );
     this.moving.add(placed.name);
     let reply = await ask({ command: 'down', resource: placed.name });
     if (isSuccess(reply.code)) placed.worker = worker;
-    for (const request of objectRequests(snapshot)) if (isSuccess(reply.code)) reply = await ask(request);
+    for (const request of [...objectRequests(snapshot), ...attaches])
+      if (isSuccess(reply.code)) reply = await ask(request);
     this.moving.delete(placed.name);
     this.placement.end(placed, keepsItPlaced);
     return isSuccess(reply.code) ? undefined : reply;

@@ -26,6 +26,7 @@ import { Placement } from './placement';
 import { ResyncDealer } from './resync-turns';
 import { Router, type Worker, type WorkerPool } from './router';
 import { mostWorkers } from './worker-count';
+import { type Parting, REMIND } from '../exports/last-users';
 
 /** Milliseconds for which a further worker stays without a resource. */
 const IDLE = 30_000;
@@ -133,7 +134,6 @@ export class Workers implements OtherWorkers, WorkerPool {
     return all.filter((worker) => this.further.get(worker)?.isEnding !== true);
   }
   start(worker: number): boolean {
-    clearTimeout(this.idle.get(worker));
     if (worker === FIRST_WORKER || this.further.has(worker)) return true;
     try {
       fs.mkdirSync(workerFolder(this.context.directory, worker), { recursive: true, mode: 0o700 });
@@ -218,8 +218,12 @@ export class Workers implements OtherWorkers, WorkerPool {
     }
   }
   /** Resolves when all further workers have exited, with the resources that they could not take down. */
-  async stop(hurry: AbortSignal): Promise<readonly string[]> {
+  async stop({ hurry, onWaiting }: Parting): Promise<readonly string[]> {
     this.isStopping = true;
-    return (await Promise.all(this.concerned().map((worker) => worker.stop(hurry)))).flat();
+    // A service manager extends its time limit for as long as it hears from us.
+    const remind = setInterval(onWaiting, REMIND, 'waits for its other workers');
+    const stubborn = await Promise.all(this.concerned().map((worker) => worker.stop(hurry)));
+    clearInterval(remind);
+    return stubborn.flat();
   }
 }

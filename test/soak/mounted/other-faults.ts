@@ -46,7 +46,7 @@ function absences(cluster: MountedCluster, host: LabHost): OtherFault[] {
 
 function diskFaults(cluster: MountedCluster, host: LabHost, random: RandomStream): OtherFault[] {
   const disk = (change: DiskChange, delay = 0): Promise<void> => {
-    changeDisks(host, change, undefined, delay);
+    changeDisks(host, change, [{ file: fs.realpathSync(cluster.diskOf(host)) }], delay);
     return lookAgain([host]);
   };
   const isDetached = async (): Promise<boolean> =>
