@@ -25,7 +25,7 @@ export interface BootImage {
   readonly initramfs: Buffer;
 }
 export interface GuestImage extends BootImage {
-  /** Debian's global_common.conf, with more time for commands than the usual 5 s. */
+  /** Debian's global_common.conf, without the usage counter, and with more time for commands than the usual 5 s. */
   readonly globalCommon: string;
 }
 
@@ -65,6 +65,7 @@ export function guestImage(drbd9?: string): GuestImage {
     if (fs.existsSync(file)) archive.file(`sbin/${path.basename(file)}`, fs.readFileSync(file));
   const globalCommon = fs
     .readFileSync(fileOf(packages.drbdUtils, GLOBAL_COMMON), 'utf8')
+    .replace(/usage-count \w+/, 'usage-count no')
     .replace(/^global \{/m, '$& cmd-timeout-short 120;');
   archive.file(GLOBAL_COMMON, globalCommon);
   addPrograms(archive, packages);
