@@ -93,3 +93,22 @@ test('UDRBD_ENCRYPT=no takes effect when both nodes have it', async () => {
   await reload(1);
   await untilConnected('yes');
 });
+
+test('`tls yes` without certificates encrypts with the secret, and is refused without one', async () => {
+  const options = (host: number, ...words: string[]) =>
+    cluster.ask(host, 'drbdsetup', 'net-options', 'r0', String(1 - host), ...words);
+  for (const host of [0, 1]) await reload(host, 'UDRBD_ENCRYPT=no');
+  await untilConnected('no');
+  for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'disconnect', 'r0');
+  expect((await options(0, '--tls=yes', '--shared-secret=')).stderr).toContain('tls needs a shared-secret');
+  for (const host of [0, 1]) {
+    expect((await options(host, '--tls=yes')).exitCode).toBe(0);
+    await cluster.run(host, 'drbdsetup', 'connect', 'r0', String(1 - host));
+  }
+  await untilConnected('yes');
+  await reload(0);
+  await untilConnected('yes');
+  expect(await why(1)).toMatch(/shared.secret: replication with alpha/i);
+  await reconnectBetaWith('another-one');
+  for (const host of [0, 1]) await untilMatches(/shared-secret is not the same/, () => why(host));
+});

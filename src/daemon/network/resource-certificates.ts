@@ -1,14 +1,14 @@
 /** What the certificates mean for a running resource. */
 import { type ResourceFacts } from '../../contract/refusals';
 import { ConnectionState } from '../../contract/states';
-import { tlsFiles } from '../../engine/connection/encrypt-streams';
+import { tlsFiles, usesCertificates } from '../../engine/connection/encrypt-streams';
 import { type Host } from '../../engine/host';
 import { type Connection } from '../../engine/model/objects';
 import { ownCertificates, whyOutdated } from './certificate-dates';
 import { whyNotEncrypted } from './peer-encryption';
 
 const withTls = (host: Host, resource: string): Connection[] =>
-  host.resources.get(resource)?.connections.filter(({ options }) => options.tls) ?? [];
+  host.resources.get(resource)?.connections.filter(({ options }) => usesCertificates(options)) ?? [];
 
 export const withCertificates = (host: Host, all: readonly ResourceFacts[]): ResourceFacts[] =>
   all.map((facts) => {

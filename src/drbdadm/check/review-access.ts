@@ -50,7 +50,10 @@ function reviewTls(resource: Resource): readonly Diagnostic[] {
     if (tls?.value !== 'yes') return [];
     const missing = tlsFiles.filter((name) => setting(netOptions, name) === undefined);
     if (missing.length === 0) return [];
-    return [error('tls-without-keys', tls.origin, `tls yes is refused without ${missing.join(' and ')}`)];
+    const hasNoFile = missing.length === tlsFiles.length;
+    if (hasNoFile && setting(netOptions, 'shared-secret') !== undefined) return [];
+    const needed = `${hasNoFile ? 'a shared-secret, or ' : ''}${missing.join(' and ')}`;
+    return [error('tls-without-keys', tls.origin, `tls yes is refused without ${needed}`)];
   });
 }
 

@@ -13,7 +13,7 @@ import {
 import { type SocketAddress } from '../../contract/snapshot';
 import { ConnectionState, Role } from '../../contract/states';
 import { sendProtocol, tuneStreams } from '../connection/agree';
-import { tlsFiles } from '../connection/encrypt-streams';
+import { tlsFiles, usesCertificates } from '../connection/encrypt-streams';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
 import { isConnected, isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
@@ -54,6 +54,10 @@ function checkNetOptions(host: HostState, options: NetOptions, old?: Connection)
 function checkEncryption(host: HostState, options: NetOptions): ControlReply | undefined {
   const { network } = host.ports;
   if (network.encrypt === undefined) return invalid('tls is not possible here');
+  if (!usesCertificates(options))
+    return options.sharedSecret === ''
+      ? invalid('tls needs a shared-secret, or tls-keyring, tls-certificate and tls-privkey')
+      : undefined;
   const reason = network.whyNotEncrypted?.(tlsFiles(options));
   return reason === undefined ? undefined : invalid(reason);
 }

@@ -1,5 +1,5 @@
 /**
- * Starts TLS on both streams of a connection. With certificates that is right after the initial packets (wire-protocol.md 4.5); with the
+ * Starts TLS on both streams of a connection. With `tls yes` that is right after the initial packets (wire-protocol.md 4.5); with only a
  * shared secret it is after P_CONNECTION_FEATURES, which both nodes then send again.
  */
 import { type EncryptionWish } from '../../wire/encryption-offer';
@@ -23,6 +23,13 @@ export const tlsFiles = ({ tlsKeyring, tlsCertificate, tlsPrivkey }: NetOptions)
   privateKey: tlsPrivkey,
 });
 
+/** `tls yes` without any of the files, as LINSTOR writes it, takes its key from the shared secret. */
+export const usesCertificates = (options: NetOptions): boolean =>
+  options.tls && Object.values(tlsFiles(options)).some((file) => file !== '');
+
+export const kindOfTls = (options: NetOptions): 'certificates' | 'shared-secret' =>
+  usesCertificates(options) ? 'certificates' : 'shared-secret';
+
 /** Nobody on a network can pose as a proxy at such an address. */
 const endsOnThisHost = ({ local, remote }: Path): boolean =>
   remote.host === local.host || remote.host === '::1' || remote.host.startsWith('127.');
@@ -34,7 +41,7 @@ export function chooseWish(connection: Connection, path: Path, done: () => void)
   const { attempt } = link;
   const choose = (wish: EncryptionWish, wasEncrypted = false): void => {
     if (!attempt.isOver)
-      link.encryption = { wish, wasEncrypted, by: options.tls ? 'certificates' : undefined };
+      link.encryption = { wish, wasEncrypted, by: options.tls ? kindOfTls(options) : undefined };
     done();
   };
   if (options.tls || options.sharedSecret === '' || ports.encryptedPeers === undefined)
@@ -48,7 +55,8 @@ export function chooseWish(connection: Connection, path: Path, done: () => void)
 function encryptionOf(connection: Connection, kind: StreamKind, held: HeldStream): Encryption {
   const { options, name, resource, peerNodeId } = connection;
   const timeout = options.timeout * 100;
-  if (options.tls) return { ...tlsFiles(options), isServer: held.accepted, peerName: name, timeout };
+  if (usesCertificates(options))
+    return { ...tlsFiles(options), isServer: held.accepted, peerName: name, timeout };
   const nodes = [resource.nodeId, peerNodeId].sort((one, other) => one - other);
   const purpose = `${kind} stream of nodes ${nodes.join(' and ')}`;
   return { secret: options.sharedSecret, purpose, isServer: resource.nodeId > peerNodeId, timeout };

@@ -24,7 +24,7 @@ import { createUuidForLostPeer } from '../uuid/create-needed-uuid';
 import { agreeOn, sendChallenge, sendFeatures, sendProtocol, tuneStreams } from './agree';
 import { BalancedPaths, type BalancedWaiter } from './balanced-paths';
 import { beginConnecting } from './connect-transaction';
-import { chooseWish, encryptStreams } from './encrypt-streams';
+import { chooseWish, encryptStreams, kindOfTls } from './encrypt-streams';
 import { type EstablishedStreams, EstablishStreams } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
 import { noteVotersReport } from '../uuid/change-membership';
@@ -231,7 +231,7 @@ export class Receiver {
       isWanted: whileEstablishing(connection),
       onEncrypted: (encrypted) => {
         link.establishing = undefined;
-        link.encryption.by = options.tls ? 'certificates' : 'shared-secret';
+        link.encryption.by = kindOfTls(options);
         if (!options.tls) resource.host.ports.encryptedPeers?.remember(resource.name, connection.peerNodeId);
         this.onEstablished(connection, encrypted);
       },
@@ -264,7 +264,8 @@ export class Receiver {
     const { link } = connection;
     link.phase = 'features';
     this.adopted.set(connection, streams);
-    if (link.encryption.by !== 'shared-secret') this.notePath(connection, streams.path, true);
+    const isSecondStart = !connection.options.tls && link.encryption.by === 'shared-secret';
+    if (!isSecondStart) this.notePath(connection, streams.path, true);
     this.limitDataWait(connection, connection.options.pingTimeout * 4 * 100, () => {
       if (link.phase === 'features')
         logLine(connection, 'error', 'timeout while waiting for feature packet', {
