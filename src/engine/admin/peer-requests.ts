@@ -175,7 +175,8 @@ const isVoter = ({ vote }: Device, node: number): boolean =>
 
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
-  if (isInvalidNodeId(request.peerNodeId)) return answer(refuse(ErrorCode.InvalidPeerNodeId));
+  if (isInvalidNodeId(request.peerNodeId) || request.peerNodeId === resource.nodeId)
+    return answer(refuse(ErrorCode.InvalidPeerNodeId));
   if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
   const isAtRisk = resource.devices.some((device) => mayLackWritesOf(device, request.peerNodeId));
   noteLeftDisks(resource, nodeBit(request.peerNodeId), false);

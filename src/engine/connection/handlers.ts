@@ -23,7 +23,8 @@ import {
 } from '../model/packet-handler';
 import { uuidsOfPacket } from '../model/peer-uuids';
 import { noteRefusal } from '../model/refusals';
-import { MAX_NODES, nodesIn } from '../node-mask';
+import { isInvalidNodeId, MAX_NODES, nodesIn } from '../node-mask';
+import { NO_TARGET } from '../../wire/twopc';
 import { noteReplicationStopped } from '../out-of-sync/peer-data';
 import { reconcile } from '../reconcile/reconcile';
 import { sendBehindUuids } from '../send/announce';
@@ -140,16 +141,29 @@ function receiveReplication(peerDevice: PeerDevice, { enable }: PacketOf<'P_ENAB
   setState(peerDevice, { replication: enable !== 0 }, options);
 }
 
+/** A transaction of a node that cannot exist would block all others until it times out, and be forwarded to every peer. */
+const withValidNodeIds =
+  <Request extends { readonly initiatorNodeId: number; readonly targetNodeId: number }>(
+    handle: (connection: Connection, packet: Request) => HandlerResult | void,
+  ) =>
+  (connection: Connection, packet: Request): HandlerResult | void => {
+    const { initiatorNodeId: initiator, targetNodeId: target } = packet;
+    if (!isInvalidNodeId(initiator) && (target === NO_TARGET || !isInvalidNodeId(target)))
+      return handle(connection, packet);
+    const text = `Invalid node id in a two-phase commit: ${initiator}->${target}`;
+    return peerFault(connection, 'malformed', text);
+  };
+
 const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_PROTOCOL', onProtocol),
   onConnection('P_PROTOCOL_UPDATE', onProtocolUpdate),
   onConnection('P_DISCONNECT', receiveDisconnect),
   onConnection('P_PING', onPing),
   onConnection('P_PING_ACK', onPingAck),
-  onConnection('P_TWOPC_PREPARE', onPrepareInTurn),
-  onConnection('P_TWOPC_PREP_RSZ', onPrepareResize),
-  onConnection('P_TWOPC_COMMIT', onVerdict),
-  onConnection('P_TWOPC_ABORT', onVerdict),
+  onConnection('P_TWOPC_PREPARE', withValidNodeIds(onPrepareInTurn)),
+  onConnection('P_TWOPC_PREP_RSZ', withValidNodeIds(onPrepareResize)),
+  onConnection('P_TWOPC_COMMIT', withValidNodeIds(onVerdict)),
+  onConnection('P_TWOPC_ABORT', withValidNodeIds(onVerdict)),
   onConnection('P_TWOPC_YES', onTwopcReply),
   onConnection('P_TWOPC_NO', onTwopcReply),
   onConnection('P_TWOPC_RETRY', onTwopcReply),

@@ -10,6 +10,15 @@ const linkOf = (host: TestHost, peer: number): PeerLink => {
   return link;
 };
 const id = { volume: 0, sector: 8, size: 4096, idHigh: 7, idLow: 7 };
+const prepare = {
+  type: 'P_TWOPC_PREPARE',
+  volume: NO_VOLUME,
+  tid: 5,
+  flags: 0,
+  nodesToReach: 0n,
+  mask: 0,
+  value: 0,
+} as const;
 const wrong: readonly (readonly [what: string, packet: Packet, stream: 'data' | 'control', fault: string])[] =
   [
     [
@@ -35,6 +44,18 @@ const wrong: readonly (readonly [what: string, packet: Packet, stream: 'data' | 
       { type: 'P_PEER_ACK', volume: NO_VOLUME, mask: 3n, dagtag: 99 },
       'control',
       'wrong-confirmation: peer request with dagtag 99 not found',
+    ],
+    [
+      'a two-phase commit of a node that cannot exist',
+      { ...prepare, initiatorNodeId: 40, targetNodeId: -1 },
+      'data',
+      'malformed: Invalid node id in a two-phase commit: 40->-1',
+    ],
+    [
+      'a two-phase commit for such a node',
+      { ...prepare, initiatorNodeId: 0, targetNodeId: -5 },
+      'data',
+      'malformed: Invalid node id in a two-phase commit: 0->-5',
     ],
     [
       'a request beyond the end',

@@ -1,4 +1,5 @@
-/** Situations that DRBD 9.3.5's list of fixes names. */
+/** Situations that DRBD's lists of fixes name, from 9.3.5 on. */
+import { ErrorCode } from '../../../src/contract/codes';
 import { DiskState, ReplicationState, Role } from '../../../src/contract/states';
 import { World } from '../../../src/simulation/world/world';
 import { DISK } from './grown-disks';
@@ -96,4 +97,10 @@ test('a write of a Primary with node id 8 or higher reaches a node that it was c
   a.machine.stop('power-lost');
   expect(world.runUntil(() => c.inSyncWith(b), 120_000)).toBe(true);
   expect(c.contents()[0]).toBe(7);
+});
+
+test("forget-peer refuses the node's own id", () => {
+  const { a } = twoInSync();
+  const reply = a.request({ command: 'forget-peer', resource: 'r0', peerNodeId: a.nodeId });
+  expect(reply.code).toBe(ErrorCode.InvalidPeerNodeId);
 });
