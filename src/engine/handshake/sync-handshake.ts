@@ -160,11 +160,13 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   // A kernel module would not try again.
   if ((peer.flags & UUID_FLAG.FROM_UDRBD) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.usesQuorum;
+  const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
+  // Beside a Primary, and without quorum, the two connect in spite of this result (sync-policies.ts).
+  const endsConnection = usesQuorum || (!attach && bothSay(UUID_FLAG.STABLE));
   // Our resync may have begun since we sent our flags, if this peer answers our attach late.
   if (isSaid(UUID_FLAG.SYNC_TARGET) || resolvedCurrent(peerDevice.device, peerDevice).syncTarget)
-    return rule === 'history-both' || (usesQuorum && rule === 'bitmap-both');
+    return rule === 'history-both' || (endsConnection && rule === 'bitmap-both');
   if (rule !== 'history-both') return false;
-  const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
   if (attach) return bothSay(UUID_FLAG.INCONSISTENT);
   // One of the two has withdrawn the other's UUID, and the next resync or promotion gives it a later one.
   const isFormer = (one: ComparedNode, other: ComparedNode): boolean =>
