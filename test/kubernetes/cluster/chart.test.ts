@@ -248,7 +248,7 @@ onMachine('the chart', () => {
     for (const node of NODES) expect(await leftOn(node)).toBe('');
   });
 
-  step("turns Piraeus's NFS server off, if the operator has one", async () => {
+  step("gives Piraeus's NFS server the tools, if the operator has one", async () => {
     // The chart's other objects would need their definitions too.
     const render = `kubectl apply -f - >&2
       cp -rT /shared/udrbd /tmp/chart; find /tmp/chart/templates -name '*.yaml' ! -name piraeus-cluster.yaml -delete
@@ -259,6 +259,6 @@ onMachine('the chart', () => {
     const older = await withField('haController');
     expect(older).toContain('kind: LinstorCluster');
     expect(older).not.toContain('nfsServer');
-    expect(await withField('nfsServer')).toContain('\n  nfsServer:\n    enabled: false\n');
+    expect(await withField('nfsServer')).toMatch(/\n {2}nfsServer:\n[^]*- --systemd\n/);
   });
 });

@@ -18,6 +18,7 @@ import {
   tools,
 } from './cluster';
 import { describeTimes, failOver, type Times } from './fail-over';
+import { readByNfs, writeByNfs } from './nfs-client';
 import { KIT, nameController, PIRAEUS, piraeusRuns, piraeusValues, rollBack, startOperator } from './piraeus';
 import {
   claim,
@@ -44,6 +45,12 @@ const connected = (): Promise<unknown> =>
     for (const node of NODES)
       expect(await tools(node, 'drbdsetup status')).not.toMatch(/connection:|replication:|suspended/);
   });
+
+/** The chart's, with other parameters. */
+async function storageClass(name: string, parameters: object): Promise<object> {
+  const own = JSON.parse(await kubectl('get storageclass udrbd -o json')) as { parameters: object };
+  return { ...own, metadata: { name }, parameters: { ...own.parameters, ...parameters } };
+}
 
 /** The goals are for an idle machine, so a time is told and not judged. */
 async function timed(what: string, action: () => Promise<unknown>): Promise<void> {
@@ -100,6 +107,13 @@ test('the operator accepts the chart, and all its pods get ready', async () => {
   await eventually(() =>
     on('cp', `helm template ${options} | kubectl apply --dry-run=server --validate=strict -f -`),
   );
+  // As in Piraeus's guide to TLS for DRBD. Its container has no image here, so the chart has to remove it.
+  await apply({
+    apiVersion: 'piraeus.io/v1',
+    kind: 'LinstorSatelliteConfiguration',
+    metadata: { name: 'with-tlshd' },
+    spec: { internalTLS: { secretName: 'udrbd-satellite-tls', tlsHandshakeDaemon: true } },
+  });
   await on('cp', `helm install ${options}`);
   await Promise.all([nameController(), rolledOut()]);
   await piraeusRuns();
@@ -154,6 +168,21 @@ test('an idle raw block volume keeps its node Primary, and has the same sectors 
     expect(await tools(node, `drbdsetup role ${await resourceOf('raw')}`)).toBe('Primary');
     await kubectl('delete pod idle');
   }
+});
+
+test("a storage class with Piraeus's `tls: yes` gives encrypted links", async () => {
+  await apply(
+    await storageClass('tls', { 'property.linstor.csi.linbit.com/DrbdOptions/Net/tls': 'yes' }),
+    claim('tls', { storageClassName: 'tls' }),
+    pod('tls', idleSpec('n2', 'Filesystem', ['tls'])),
+  );
+  await ready('tls');
+  await inPod('tls', 'echo secret >/tls/file; sync /tls/file');
+  const name = await resourceOf('tls');
+  expect(await tools('n2', `drbdsetup show ${name}`)).toMatch(/\btls\s+yes;/);
+  await connected();
+  expect((await tools('n2', `drbdsetup status ${name}`)).match(/tls:yes/g)).toHaveLength(2);
+  await kubectl('delete pod/tls pvc/tls');
 });
 
 test('a read-only volume is read, and leaves its node Secondary', async () => {
@@ -310,6 +339,31 @@ test('it also moves the pod after a cut link, and the old pod ends when the link
     await writerGoesOn();
   }));
 
+// Many kernels of test machines have no NFS client, so libnfs takes the place of the pods' mounts.
+test('a ReadWriteMany volume is served by NFS, and by another node after a power cut', async () => {
+  const [spared, server] = await writersNodes();
+  // A cordoned node serves nothing.
+  await kubectl(`cordon n3 ${spared}`);
+  await apply(claim('many-writers', { ...CLASS, accessModes: ['ReadWriteMany'] }));
+  await kubectl(`annotate pvc many-writers volume.kubernetes.io/selected-node=${server}`);
+  await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/many-writers --timeout=300s');
+  const name = await resourceOf('many-writers');
+  await eventually(() => writeByNfs(spared, name, 'first'));
+  await eventually(() => writeByNfs('n3', name, 'second'));
+  expect(await tools(server, `drbdsetup role ${name}`)).toBe('Primary');
+  await kubectl(`uncordon n3 ${spared}`);
+
+  await kube('cut', server);
+  await timed('reading by NFS after a power cut', () => eventually(() => readByNfs('n3', name, 'first')));
+  expect(await readByNfs('n3', name, 'first')).toBe('first');
+  expect(await readByNfs(spared, name, 'second')).toBe('second');
+  await kube('boot', server);
+  await isBack(server);
+  await kubectl('delete pvc many-writers');
+  await kubectl(`wait --for=delete pv ${name} --timeout=240s`);
+  await writerGoesOn();
+});
+
 // After the fail-over: where its file system cannot grow, the kubelet mounts the volume no more.
 test('a volume grows while it is written to', async () => {
   await kubectl(`patch pvc files -p '{"spec":{"resources":{"requests":{"storage":"256Mi"}}}}'`);
@@ -327,10 +381,8 @@ test('a volume grows while it is written to', async () => {
 });
 
 test('a mounted XFS grows, and its pod uses the new space', async () => {
-  const own = JSON.parse(await kubectl('get storageclass udrbd -o json')) as { parameters: object };
-  const parameters = { ...own.parameters, 'csi.storage.k8s.io/fstype': 'xfs' };
   await apply(
-    { ...own, metadata: { name: 'xfs' }, parameters },
+    await storageClass('xfs', { 'csi.storage.k8s.io/fstype': 'xfs' }),
     claim('xfs', { storageClassName: 'xfs' }, '320Mi'),
     pod('grower', idleSpec('n2', 'Filesystem', ['xfs'])),
   );
@@ -350,12 +402,11 @@ test('csi-sanity passes on the storage class, with snapshots and clones', async 
     `${SHARED}/parameters.json`,
     JSON.stringify({ ...own, 'csi.storage.k8s.io/fstype': undefined }),
   );
-  tell('left out: listing snapshots in pages, which linstor-csi 1.8 cannot do');
-  const skipped = `ListSnapshots.*next token${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
+  const skipped = MOUNTED_EXT4_GROWS ? '' : 'node-expand is called after';
   if (!MOUNTED_EXT4_GROWS) tell('SKIPPED: growing a mounted ext4 needs CAP_SYS_RESOURCE');
   const output = await on(
     'n3',
-    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '${skipped}' --csi.testvolumeparameters /shared/parameters.json \\
+    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color ${skipped && `--ginkgo.skip '${skipped}'`} --csi.testvolumeparameters /shared/parameters.json \\
       --csi.endpoint plugins/linstor.csi.linbit.com/csi.sock --csi.controllerendpoint pods/*/volumes/*/socket-dir/csi.sock \\
       --csi.mountdir $PWD/sanity-mount --csi.stagingdir $PWD/sanity-stage --csi.testvolumesize ${64 << 20} --csi.testvolumeexpandsize ${128 << 20}`,
   );

@@ -18,6 +18,17 @@ const IMAGES: Readonly<Record<string, { programs: string; base?: string; nodes?:
   'csi-snapshotter': { programs: 'csi-snapshotter', nodes: 'n3' },
 };
 
+/**
+ * The NFS server's systemd runs privileged, and must not change this machine's kernel settings. The last arguments let it accept
+ * cgroup v1.
+ */
+const SYSTEMD_ENTRY = [
+  'sh',
+  '-ec',
+  'mount -o bind,ro /proc/sys /proc/sys; exec "$@" systemd.unified_cgroup_hierarchy=0 SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1',
+  'sh',
+];
+
 async function load(name: string, entry: string[], script: string, base?: string, nodes = ''): Promise<void> {
   const layers = [base ?? `${FOLDER}/images/busybox.layer`, await layer(name, script)];
   await kube('image', `localhost/${name}:1`, JSON.stringify(entry), ...layers);
@@ -29,6 +40,7 @@ async function loadImages(): Promise<void> {
   const xfs = `cp -a '${KIT}/xfsprogs/.' .`;
   await Promise.all([
     load('server', ['/usr/bin/piraeus-entry.sh'], `cp -a '${KIT}/server/.' .; ${xfs}`, DEBIAN),
+    load('nfs-server', SYSTEMD_ENTRY, `cp -a '${KIT}/nfs-server/.' .`, DEBIAN),
     load('ha-controller', [], `cp ${bin}/ha-controller agent`, DEBIAN),
     load('operator', [], `cp ${bin}/piraeus-operator manager; cp ${bin}/gencert .`, undefined, 'n3'),
     ...Object.entries(IMAGES).map(([name, { programs, base, nodes }]) =>
@@ -54,7 +66,9 @@ async function startSnapshotController(): Promise<void> {
 export async function startOperator(): Promise<void> {
   await Promise.all([loadImages(), startSnapshotController()]);
   const images = {
-    ...Object.fromEntries([...Object.keys(IMAGES), 'ha-controller'].map((name) => [name, name])),
+    ...Object.fromEntries(
+      [...Object.keys(IMAGES), 'ha-controller', 'nfs-server'].map((name) => [name, name]),
+    ),
   };
   const named = Object.entries({ ...images, 'linstor-controller': 'server', 'linstor-satellite': 'server' });
   const components = Object.fromEntries(named.map(([name, image]) => [name, { image, tag: '1' }]));
@@ -80,24 +94,31 @@ export async function startOperator(): Promise<void> {
   await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
 }
 
+const CSI_ARGUMENTS = [
+  // The operator's own, without --enable-consistency-groups, which linstor-csi 1.11 does not know.
+  '--csi-endpoint=unix://$(ADDRESS)',
+  '--property-namespace=$(PROPERTY_NAMESPACE)',
+  '--label-by-storage-pool=$(LABEL_BY_STORAGE_POOL)',
+  '--enable-rwx=$(ENABLE_RWX)',
+  '--nfs-reactor-config-map-name=$(NFS_REACTOR_CONFIG_MAP_NAME)',
+  // Pods move to a node that has just returned, which the driver would treat as offline for a minute.
+  '--node-cache-timeout=10s',
+];
 const CHART_VALUES = fs.readFileSync(`${__dirname}/../../../packaging/helm/udrbd/values.yaml`, 'utf8');
-/** The chart's values for this cluster, which has no health monitor. */
+/** The chart's values for this cluster, which has no affinity controller. */
 export const piraeusValues = {
   // The writer reports through a hostPath, with which no pod would be moved.
   haArguments: [...(CHART_VALUES.match(/(?<=^ {4}- )--.+$/gm) ?? []), '--fail-over-unsafe-pods'],
   storagePools: [{ name: 'pool', fileThinPool: { directory: '/var/lib/storage/pool' } }],
   cluster: {
     spec: {
+      affinityController: { enabled: false },
       controller: { podTemplate: { spec: ON_N3 } },
       csiController: {
         podTemplate: {
           spec: {
             ...ON_N3,
-            containers: [
-              { name: 'csi-health-monitor', $patch: 'delete' },
-              // Pods move to a node that has just returned, which the driver would treat as offline for a minute.
-              { name: 'linstor-csi', command: ['/linstor-csi', '--node-cache-timeout=10s'] },
-            ],
+            containers: [{ name: 'linstor-csi', args: CSI_ARGUMENTS }],
           },
         },
       },

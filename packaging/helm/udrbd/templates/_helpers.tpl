@@ -30,8 +30,8 @@ imagePullPolicy: {{ .Values.imagePullPolicy }}
 - {name: udrbd-run, hostPath: {path: /run/udrbd, type: DirectoryOrCreate}}
 {{- end }}
 
-{{/* The part of a LinstorCluster's spec. On a node with the kernel module, the image's own tools are used. */}}
-{{- define "udrbd.haController" -}}
+{{/* The part of a LinstorCluster's spec. On a node with the kernel module, the images' own tools are used. */}}
+{{- define "udrbd.clusterPods" -}}
 highAvailabilityController:
   podTemplate:
     spec:
@@ -47,6 +47,23 @@ highAvailabilityController:
             {{- include "udrbd.toolsMounts" . | nindent 12 }}
       volumes:
         {{- include "udrbd.toolsVolumes" . | nindent 8 }}
+{{- /* Operators before 2.10 reject the field. */}}
+{{- $definition := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "linstorclusters.piraeus.io" }}
+{{- if or (not $definition) (contains "\"nfsServer\":" (toJson $definition.spec)) }}
+nfsServer:
+  podTemplate:
+    spec:
+      initContainers:
+        {{- include "udrbd.toolsContainer" . | nindent 8 }}
+      containers:
+        - name: nfs-server
+          # In place of the image's command.
+          args: [/udrbd/bin/with-node-daemon, --systemd, /usr/lib/systemd/systemd]
+          volumeMounts:
+            {{- include "udrbd.toolsMounts" . | nindent 12 }}
+      volumes:
+        {{- include "udrbd.toolsVolumes" . | nindent 8 }}
+{{- end }}
 {{- end }}
 
 {{/*

@@ -4,14 +4,8 @@ kind: LinstorCluster
 metadata:
   name: linstorcluster
 spec:
-  {{- $own := include "udrbd.haController" . | fromYaml }}
+  {{- $own := include "udrbd.clusterPods" . | fromYaml }}
   {{- with .Values.nodeSelector }}{{ $_ := set $own "nodeSelector" . }}{{ end }}
-  {{- /*
-  The NFS server of newer operators would not find udrbd's volumes, and ReadWriteMany claims would hang. udrbd's tools
-  cannot be put into it: its units forbid the writable code that Node needs. Older operators reject the field.
-  */}}
-  {{- $definition := lookup "apiextensions.k8s.io/v1" "CustomResourceDefinition" "" "linstorclusters.piraeus.io" }}
-  {{- if contains "\"nfsServer\":" (toJson $definition.spec) }}{{ $_ := set $own "nfsServer" (dict "enabled" false) }}{{ end }}
   {{- if include "udrbd.tlsNamespace" . }}{{ $_ := set $own "internalTLS" (dict "secretName" (printf "%s-controller-tls" .Release.Name)) }}{{ end }}
   {{- $spec := mergeOverwrite $own .Values.piraeus.cluster.spec }}
   {{- $defaults := .Values.piraeus.cluster.properties | default dict }}

@@ -25,6 +25,8 @@ spec:
       containers:
         # The installer's pod serves the same metrics.
         - {name: drbd-reactor, $patch: delete}
+        # It shakes hands for the kernel module's TLS. udrbd's daemon does that itself.
+        - {name: ktls-utils, $patch: delete}
         - name: linstor-satellite
           command: [/udrbd/bin/with-node-daemon, --configures, /usr/bin/piraeus-entry.sh]
           env:
