@@ -112,7 +112,13 @@ test('the operator accepts the chart, and all its pods get ready', async () => {
     apiVersion: 'piraeus.io/v1',
     kind: 'LinstorSatelliteConfiguration',
     metadata: { name: 'with-tlshd' },
-    spec: { internalTLS: { secretName: 'udrbd-satellite-tls', tlsHandshakeDaemon: true } },
+    spec: {
+      internalTLS: { secretName: 'udrbd-satellite-tls', tlsHandshakeDaemon: true },
+      // On a busy machine Java needs more than the operator's 30 s.
+      podTemplate: {
+        spec: { containers: [{ name: 'linstor-satellite', startupProbe: { failureThreshold: 60 } }] },
+      },
+    },
   });
   await on('cp', `helm install ${options}`);
   await Promise.all([nameController(), rolledOut()]);

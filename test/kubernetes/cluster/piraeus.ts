@@ -113,7 +113,15 @@ export const piraeusValues = {
   cluster: {
     spec: {
       affinityController: { enabled: false },
-      controller: { podTemplate: { spec: ON_N3 } },
+      controller: {
+        podTemplate: {
+          spec: {
+            ...ON_N3,
+            // On a busy machine, a pod without a request gets almost no processor time.
+            containers: [{ name: 'linstor-controller', resources: { requests: { cpu: '300m' } } }],
+          },
+        },
+      },
       csiController: {
         podTemplate: {
           spec: {
