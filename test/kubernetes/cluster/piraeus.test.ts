@@ -348,15 +348,15 @@ test('it also moves the pod after a cut link, and the old pod ends when the link
 // Many kernels of test machines have no NFS client, so libnfs takes the place of the pods' mounts.
 test('a ReadWriteMany volume is served by NFS, and by another node after a power cut', async () => {
   const [spared, server] = await writersNodes();
-  // A cordoned node serves nothing.
-  await kubectl(`cordon n3 ${spared}`);
   await apply(claim('many-writers', { ...CLASS, accessModes: ['ReadWriteMany'] }));
   await kubectl(`annotate pvc many-writers volume.kubernetes.io/selected-node=${server}`);
   await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/many-writers --timeout=300s');
   const name = await resourceOf('many-writers');
   await eventually(() => writeByNfs(spared, name, 'first'));
+  // A cordoned node serves nothing.
+  await kubectl(`cordon n3 ${spared}`);
+  await eventually(async () => expect(await tools(server, `drbdsetup role ${name}`)).toBe('Primary'));
   await eventually(() => writeByNfs('n3', name, 'second'));
-  expect(await tools(server, `drbdsetup role ${name}`)).toBe('Primary');
   await kubectl(`uncordon n3 ${spared}`);
 
   await kube('cut', server);

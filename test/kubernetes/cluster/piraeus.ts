@@ -91,6 +91,11 @@ export async function startOperator(): Promise<void> {
   fs.cpSync(`${KIT}/operator`, `${SHARED}/operator`, { recursive: true });
   fs.writeFileSync(`${SHARED}/operator/kustomization.yaml`, JSON.stringify(overlay));
   await kubectl('apply --server-side -k /shared/operator');
+  // The operator allows only the patches by which a later linstor-csi adds NFS exports.
+  await kubectl(`${PIRAEUS} create role older-csi --verb=get,update --resource=configmaps`);
+  await kubectl(
+    `${PIRAEUS} create rolebinding older-csi --role=older-csi --serviceaccount=piraeus-datastore:linstor-csi-controller`,
+  );
   await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
 }
 
@@ -118,7 +123,13 @@ export const piraeusValues = {
           spec: {
             ...ON_N3,
             // On a busy machine, a pod without a request gets almost no processor time.
-            containers: [{ name: 'linstor-controller', resources: { requests: { cpu: '300m' } } }],
+            containers: [
+              {
+                name: 'linstor-controller',
+                resources: { requests: { cpu: '300m' } },
+                livenessProbe: { timeoutSeconds: 20 },
+              },
+            ],
           },
         },
       },
