@@ -55,6 +55,8 @@ function findUnclosed(text: string, tokens: readonly Token[]): Unclosed | undefi
 function oddCharacter(text: string, token: Token | undefined): string | undefined {
   if (token?.tokenType !== Else || token.image.charCodeAt(0) < 0x80) return undefined;
   const character = characterAt(text, token.startOffset);
+  if (character === text[token.startOffset])
+    return 'this line is not UTF-8. If the file is from Windows, convert it: iconv -f WINDOWS-1252 -t UTF-8';
   const code = (character.codePointAt(0) ?? 0).toString(16).toUpperCase().padStart(4, '0');
   return `'${toBytes(character)}' (U+${code}) may stand only in "quoted text"`;
 }
@@ -64,6 +66,9 @@ function oddCharacter(text: string, token: Token | undefined): string | undefine
  * has one character a byte, and so has the answer.
  */
 export function likelyCause(text: string, offset: number): string | undefined {
+  const order = { '1,3': 'LE', '0,2': 'BE' }[[0, 1, 2, 3].filter((at) => text[at] === '\0').join()];
+  if (order !== undefined)
+    return `the file looks like UTF-16 without a byte order mark. Convert it: iconv -f UTF-16${order} -t UTF-8`;
   const { tokens } = scan(text);
   const found = tokens.findIndex(({ startOffset }) => startOffset >= offset);
   const at = found < 0 ? tokens.length : found;

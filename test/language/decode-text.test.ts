@@ -1,17 +1,16 @@
 import { decodeText } from '../../src/language/decode-text';
+import { formatText } from '../../src/language/format';
+import { likelyCause } from '../../src/language/likely-cause';
 
 const bytes = (text: string, encoding: BufferEncoding = 'utf8'): string =>
   Buffer.from(text, encoding).toString('latin1');
 const plain = 'resource r0 {\n  net { shared-secret "Töp"; }\n}\n';
 
 describe('a configuration as other programs save it reads like the clean one', () => {
-  const utf16 = Buffer.from(plain, 'utf16le');
   test.each([
     ['UTF-8 with a byte order mark', bytes(`\ufeff${plain}`)],
     ['UTF-16 with a byte order mark', bytes(`\ufeff${plain}`, 'utf16le')],
     ['big-endian UTF-16', Buffer.from(`\ufeff${plain}`, 'utf16le').swap16().toString('latin1')],
-    ['UTF-16 without a mark', utf16.toString('latin1')],
-    ['big-endian UTF-16 without a mark', Buffer.from(utf16).swap16().toString('latin1')],
     ['lines that end with a carriage return', bytes(plain.replaceAll('\n', '\r'))],
     ['a DOS end of file', bytes(`${plain}\x1a`)],
     ['no-break and other spaces', bytes(plain.replaceAll('  ', '\u00a0\u2003').replace('c {', 'c\u00a0{'))],
@@ -24,10 +23,27 @@ describe('a configuration as other programs save it reads like the clean one', (
   ])('%s', (_what, saved) => {
     expect(decodeText(saved).replace(/ +/g, ' ')).toBe(bytes(plain).replace(/ +/g, ' '));
   });
+});
 
-  test('Windows-1252', () => {
-    const saved = 'net {\xa0shared\x96secret \x93T\xf6p\x94; } # gr\xfc\xdfe \x93\n';
-    expect(decodeText(saved)).toBe('net { shared-secret "T\xf6p"; } # gr\xfc\xdfe \x93\n');
+describe('no encoding is guessed', () => {
+  const causeIn = (saved: string): string => {
+    const result = formatText(saved);
+    return result.kind === 'broken' ? String(likelyCause(saved, result.error.token.startOffset)) : 'none';
+  };
+
+  test('eight-bit bytes in comments, paths and secrets pass unchanged', () => {
+    const saved = 'disk "/srv/\x96\xa0.img"; shared-secret "T\xf6p\x94"; # gr\xfc\xdfe \x93\n';
+    expect(decodeText(saved)).toBe(saved);
+  });
+
+  test.each([
+    ['UTF-16LE', bytes(plain, 'utf16le')],
+    ['UTF-16BE', Buffer.from(plain, 'utf16le').swap16().toString('latin1')],
+    ['WINDOWS-1252', 'resource r0 {\xa0net { } }\n'],
+    ['WINDOWS-1252', 'resource r0 { net { shared-secret \x93Top\x94; } }\n'],
+    ['WINDOWS-1252', 'resource r0 { net { shared\x96secret "Top"; } }\n'],
+  ])('a file in %s that cannot be read gets the command that converts it', (encoding, saved) => {
+    expect(causeIn(saved)).toContain(`iconv -f ${encoding} -t UTF-8`);
   });
 });
 

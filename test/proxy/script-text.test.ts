@@ -6,7 +6,6 @@ const wide = (text: string): Buffer => Buffer.from(text, 'utf16le');
 test.each([
   ['UTF-8 with a mark', Buffer.from(`\ufeff${SCRIPT}`)],
   ['UTF-16', wide(`\ufeff${SCRIPT}`)],
-  ['UTF-16 without a mark', wide(SCRIPT)],
   ['big-endian UTF-16', wide(`\ufeff${SCRIPT}`).swap16()],
 ])('a script in %s is read, also byte by byte', async (_, bytes) => {
   for (const pieces of [[bytes], [...bytes].map((byte) => Buffer.of(byte))]) {

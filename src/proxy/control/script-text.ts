@@ -1,9 +1,9 @@
-/** A script for drbd-proxy-ctl as editors leave it: UTF-8, or UTF-16 in either byte order, with or without a mark. */
+/** A script for drbd-proxy-ctl as editors leave it: UTF-8, or UTF-16 with a byte order mark. */
 import { TextDecoder } from 'node:util';
 
 function encodingOf([first, second]: Buffer): string {
-  if ((first === 0xff && second === 0xfe) || (first !== 0 && second === 0)) return 'utf-16le';
-  return (first === 0xfe && second === 0xff) || first === 0 ? 'utf-16be' : 'utf-8';
+  if (first === 0xff && second === 0xfe) return 'utf-16le';
+  return first === 0xfe && second === 0xff ? 'utf-16be' : 'utf-8';
 }
 
 /** Piece by piece, for a program may wait for the answer to one command before it writes the next. */
