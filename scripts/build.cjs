@@ -2,7 +2,6 @@
 // One CommonJS bundle a program, run by bin/start.cjs; ESM-only packages also as files of their own, for jest.
 const fs = require('node:fs');
 const path = require('node:path');
-const vm = require('node:vm');
 const esbuild = require('esbuild');
 const { buildDashboard } = require('./build-dashboard.cjs');
 const { koffiBundle, prepareKoffi } = require('./build-koffi.cjs');
@@ -99,59 +98,20 @@ const separate = {
     );
   },
 };
-/** What programs read less of at every start: chevrotain's lexer, for we have our own, and remarks in the catalogue. */
+/** What programs read less of at every start: remarks in the catalogue. */
 const unused = ['title', 'basedOn', 'fields', 'numberSuffixes', 'sectionContexts'];
 const slimJson = (name) =>
   JSON.stringify(JSON.parse(fs.readFileSync(name, 'utf8')), (key, value) =>
     unused.includes(key) ? undefined : value,
   );
-/**
- * Chevrotain's way of putting its parser together, which is run at every start, for methods only, and without those that a
- * grammar with more than five of a kind in one rule would call. Deleting something makes V8 keep a table for the object,
- * where it would copy the list of all methods for each one that is added.
- */
-const mixins = `
-const isUnused = (name) => name >= 'A' && name < '_' && '56789'.includes(name.at(-1));
-export function applyMixins(derived, bases) {
-  const target = derived.prototype;
-  target.first = target.second = 0;
-  delete target.first;
-  delete target.second;
-  for (const { prototype } of bases)
-    for (const name of Object.getOwnPropertyNames(prototype))
-      if (name !== 'constructor' && !isUnused(name))
-        Object.defineProperty(target, name, Object.getOwnPropertyDescriptor(prototype, name));
-}`;
 const slimmer = {
   name: 'slimmer',
   setup({ onLoad }) {
-    onLoad({ filter: /chevrotain\/lib\/src\/scan\/lexer_public\.js$/ }, () => ({
-      contents: 'export const Lexer = { NA: /NOT_APPLICABLE/ }; export const LexerDefinitionErrorType = {};',
-    }));
     onLoad({ filter: /grammar\/options\.json$/ }, ({ path: name }) => ({
       contents: `module.exports = JSON.parse(${JSON.stringify(slimJson(name))});`,
     }));
-    onLoad({ filter: /chevrotain\/lib\/src\/parse\/parser\/utils\/apply_mixins\.js$/ }, () => ({
-      contents: mixins,
-    }));
   },
 };
-/** What `analyse-grammar.ts` finds out, as the bundles' constant (prepared-grammar.ts). */
-async function preparedGrammar() {
-  const { outputFiles } = await esbuild.build({
-    ...common,
-    entryPoints: ['src/language/analyse-grammar.ts'],
-    plugins: [slimmer],
-    write: false,
-  });
-  const analysis = { exports: {} };
-  vm.runInThisContext(`(function (module, exports, require) {${outputFiles[0].text}\n})`)(
-    analysis,
-    analysis.exports,
-    require,
-  );
-  return JSON.stringify(analysis.exports.analyseGrammar());
-}
 const vendored = ['chevrotain', 'chalk', 'commander', 'execa'];
 
 async function build() {
@@ -163,11 +123,9 @@ async function build() {
       fs.rmSync(path.join(dist, file));
   require('./generate-control-validators.cjs').generate();
   const present = Object.entries(programs).filter(([, entry]) => fs.existsSync(path.join(root, entry)));
-  const define = { ...common.define, __UDRBD_GRAMMAR__: JSON.stringify(await preparedGrammar()) };
   const jobs = present.map(([name, entry]) =>
     esbuild.build({
       ...common,
-      define,
       entryPoints: [entry],
       outfile: `dist/${name}.cjs`,
       minifySyntax: true,

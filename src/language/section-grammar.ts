@@ -1,13 +1,13 @@
 import {
   EOF,
   type ConsumeMethodOpts,
-  type ILookaheadStrategy,
+  EmbeddedActionsParser,
   isRecognitionException,
   type IParserErrorMessageProvider,
   type OrMethodOpts,
+  type ParserMethod,
   type TokenType,
 } from 'chevrotain';
-import { QuickParser, type Rule } from './quick-parser';
 import {
   allTokenTypes,
   BecomePrimaryWord,
@@ -66,7 +66,6 @@ type Ending = 'brace' | 'last-brace' | 'end';
 export interface GrammarSettings {
   /** Let chevrotain look for mistakes in the grammar. */
   readonly validate?: boolean;
-  readonly lookaheadStrategy?: ILookaheadStrategy;
 }
 
 interface Body<T> {
@@ -79,19 +78,18 @@ interface Body<T> {
  * error the parser goes on behind the statement; the error stays in the tree at its place, so that a reader who
  * stops at the first one does not see what follows.
  */
-export abstract class SectionGrammar extends QuickParser {
+export abstract class SectionGrammar extends EmbeddedActionsParser {
   lastLine = 1;
   isProxyOption: (name: string) => boolean = () => false;
   private errorCount = 0;
   private unfinished: unknown;
 
-  constructor({ validate = false, lookaheadStrategy }: GrammarSettings) {
+  constructor({ validate = false }: GrammarSettings) {
     super([...allTokenTypes], {
       maxLookahead: 1,
       recoveryEnabled: false,
       skipValidations: !validate,
       errorMessageProvider: errorMessages,
-      ...(lookaheadStrategy === undefined ? {} : { lookaheadStrategy }),
     });
   }
 
@@ -106,17 +104,10 @@ export abstract class SectionGrammar extends QuickParser {
   }
 
   private statements<T>(ways: OrMethodOpts<T>, items: (T | tree.ErrorNode)[]): void {
-    if (this.RECORDING_PHASE) {
-      this.MANY(() => this.OR(ways));
-      return;
-    }
-    for (let way = this.way(ways); way !== undefined; way = this.way(ways)) {
-      items.push(way.ALT());
-      if (this.unfinished !== undefined) this.throwUnfinished();
-    }
+    this.repeated(() => items.push(this.OR(ways)));
   }
 
-  private optionStatements(statement: () => void): void {
+  private repeated(statement: () => void): void {
     this.MANY(() => {
       statement();
       if (this.unfinished !== undefined) this.throwUnfinished();
@@ -130,7 +121,6 @@ export abstract class SectionGrammar extends QuickParser {
     ending: Ending,
   ): Body<T> {
     const items: (T | tree.ErrorNode)[] = [];
-    const { rule } = this;
     for (;;) {
       try {
         if (typeof statements === 'function') statements(items);
@@ -142,7 +132,6 @@ export abstract class SectionGrammar extends QuickParser {
           close: this.CONSUME(ending === 'end' ? EOF : RBrace, atEnd ? missingBrace : otherwise),
         };
       } catch (error) {
-        this.rule = rule;
         const first = this.unfinished ?? error;
         this.unfinished = undefined;
         items.push(this.recover(first));
@@ -169,12 +158,10 @@ export abstract class SectionGrammar extends QuickParser {
 
   /** The rest of a statement whose beginning the real tool checks at once; undefined if it is wrong. */
   protected attempt<T>(rest: () => T): T | undefined {
-    const { rule } = this;
     try {
       return rest();
     } catch (error) {
       if (this.RECORDING_PHASE) throw error;
-      this.rule = rule;
       this.unfinished = error;
       return undefined;
     }
@@ -232,7 +219,7 @@ export abstract class SectionGrammar extends QuickParser {
   protected readonly optionBlock = this.RULE('optionBlock', (keyword: Token): tree.OptionsNode => {
     const open = this.CONSUME(LBrace);
     const { items, close } = this.collect<tree.OptionItem>(
-      (list) => this.optionStatements(() => this.optionStatement(list)),
+      (list) => this.repeated(() => this.optionStatement(list)),
       expectOption,
       'brace',
     );
@@ -263,7 +250,7 @@ export abstract class SectionGrammar extends QuickParser {
     const open = this.CONSUME(LBrace);
     const { items, close } = this.collect<tree.OptionItem>(
       (list) =>
-        this.optionStatements(() =>
+        this.repeated(() =>
           this.OR({
             DEF: [
               {
@@ -288,7 +275,7 @@ export abstract class SectionGrammar extends QuickParser {
     const open = this.CONSUME(LBrace);
     const { items, close } = this.collect<tree.OptionItem>(
       (list) =>
-        this.optionStatements(() =>
+        this.repeated(() =>
           this.OR({
             DEF: [
               {
@@ -314,7 +301,7 @@ export abstract class SectionGrammar extends QuickParser {
   });
 
   /** A section whose brace is missing stays in the tree: the real tool first asks whether it stands there twice. */
-  private section(name: string, type: TokenType): Rule<[], tree.OptionsNode> {
+  private section(name: string, type: TokenType): ParserMethod<[], tree.OptionsNode> {
     return this.RULE(name, () => {
       const keyword = this.CONSUME(type);
       return (
