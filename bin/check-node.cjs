@@ -1,8 +1,9 @@
 'use strict';
-const OLDEST = 26;
-if (Number.parseInt(process.versions.node, 10) < OLDEST) {
+// For zlib.crc32c.
+const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
+if (major < 26 || (major === 26 && minor < 15)) {
   process.stderr.write(
-    `udrbd needs Node ${OLDEST} or newer, this is ${process.versions.node} (${process.execPath}).\n`,
+    `udrbd needs Node 26.15 or newer, this is ${process.versions.node} (${process.execPath}).\n`,
   );
   process.exit(1);
 }

@@ -3,7 +3,7 @@
 // the bundle; V8 itself refuses it on another processor or under other flags. Where there is none, or it cannot be
 // written, the program runs without. It holds the functions that the commands used so far needed, so a command that is
 // new to it adds its own.
-if (Number.parseInt(process.versions.node, 10) < 26) require('./check-node.cjs');
+require('./check-node.cjs');
 const fs = require('node:fs');
 const vm = require('node:vm');
 const { isOurs } = require('./ownership.cjs');

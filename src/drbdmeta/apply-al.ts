@@ -3,6 +3,7 @@
  * Order on disk: bitmap, activity log, superblock, each on stable storage before the next. Repeating it is harmless.
  */
 import fs from 'node:fs';
+import { crc32c } from 'node:zlib';
 import {
   AL_BLOCK_BYTES,
   AL_MAGIC,
@@ -167,7 +168,7 @@ function readNewLog(tool: Tool, geometry: MetaData['record'], bytes: Uint8Array)
   const { io } = tool;
   // As create-md leaves it: the replay would check each block to find nothing.
   if (isInitialized(bytes)) return { extents: undefined, reinitialize: false, error: 0 };
-  const replay = replayActivityLog(bytes, geometry, (finding) => io.stderr(findingText(finding)));
+  const replay = replayActivityLog(bytes, geometry, crc32c, (finding) => io.stderr(findingText(finding)));
   if (replay.outcome !== 'unusable' && replay.corruptBlocks > 0)
     io.stderr(`${replay.corruptBlocks} corrupt AL transactions found\n`);
   switch (replay.outcome) {

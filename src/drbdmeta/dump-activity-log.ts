@@ -1,6 +1,7 @@
 /*
  * The activity log as comments at the end of a dump (`dump-md` with ten --verbose).
  */
+import { crc32c } from 'node:zlib';
 import { AL_BLOCK_BYTES, AL_FREE, alBlocks, classifyAlBlock, decodeAlBlock } from '../metadata/activity-log';
 import { AL_MAGIC_PMEM } from '../metadata/activity-log-legacy';
 import { type DumpWriter } from '../metadata/dump-writer';
@@ -30,7 +31,7 @@ function dumpSlots(bytes: Uint8Array, count: number, writer: DumpWriter): void {
 
 function dumpBlock(bytes: Uint8Array, block: number, writer: DumpWriter): void {
   const name = `#     block ${String(block).padStart(2)} {`;
-  const kind = classifyAlBlock(bytes);
+  const kind = classifyAlBlock(bytes, crc32c);
   if (kind === 'invalid' || kind === 'initialized') {
     writer.text(`${name} ${kind.toUpperCase()} }\n`);
     return;

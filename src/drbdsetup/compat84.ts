@@ -5,6 +5,7 @@
  */
 import fs from 'node:fs';
 import path from 'node:path';
+import { crc32c } from 'node:zlib';
 import { isSuccess } from '../contract/codes';
 import { type ControlReply, type ControlRequest } from '../contract/requests';
 import { type SocketAddress } from '../contract/snapshot';
@@ -19,17 +20,11 @@ import { verdictOf } from './reply-text';
 
 type LegacyOption = Invocation['options']['legacy'][number];
 
-const CASTAGNOLI = 0x82f63b78;
 const HASH_START = 0x1a656f21;
 
 /** The real tool's hash of an address: CRC-32C without final inversion, as a signed number. */
 export function addressHash(address: string): number {
-  let crc = HASH_START;
-  for (const byte of Buffer.from(address, 'utf8')) {
-    crc ^= byte;
-    for (let bit = 0; bit < 8; bit++) crc = (crc >>> 1) ^ ((crc & 1) === 1 ? CASTAGNOLI : 0);
-  }
-  return crc | 0;
+  return ~crc32c(address, ~HASH_START >>> 0);
 }
 
 /** Node id of the peer: the side whose address hashes higher is 1. Throws CommandExit if both are equal. */

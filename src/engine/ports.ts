@@ -282,6 +282,8 @@ export interface Digest {
   digest(data: Uint8Array): Uint8Array;
 }
 export interface Digests {
+  /** As `zlib.crc32c`; for the activity log. */
+  readonly crc32c: (data: Uint8Array, value: number) => number;
   /** Undefined if this machine does not know the algorithm (`sha1`, `md5`, `crc32c`, `sha256`, ...). */
   hash(algorithm: string): Digest | undefined;
   /** Keyed, for cram-hmac-alg. Undefined if unknown. */

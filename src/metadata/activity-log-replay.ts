@@ -13,6 +13,7 @@ import {
   alDiskBlock,
   classifyAlBlock,
   type AlBlockKind,
+  type Crc32c,
 } from './activity-log';
 import { viewOf } from './field-table';
 import { type ActivityLogGeometry } from './layout';
@@ -49,6 +50,7 @@ interface Entry {
 export function replayActivityLog(
   bytes: Uint8Array,
   geometry: ActivityLogGeometry,
+  crc32c: Crc32c,
   report: (finding: AlFinding) => void = () => undefined,
 ): AlReplay {
   const blocks = alBlocks(geometry);
@@ -56,7 +58,7 @@ export function replayActivityLog(
     const at = alDiskBlock(r, geometry) * AL_BLOCK_BYTES;
     return bytes.subarray(at, at + AL_BLOCK_BYTES);
   });
-  const kinds = ring.map(classifyAlBlock);
+  const kinds = ring.map((block) => classifyAlBlock(block, crc32c));
   const corruptBlocks = kinds.filter((kind) => kind === 'invalid').length;
   const none = { blocks, corruptBlocks, hotExtents: new Uint32Array(0), newest: undefined };
   if (corruptBlocks === blocks) return { ...none, outcome: 'unusable' };

@@ -2,7 +2,6 @@
  * One block of the activity log, 4096 bytes (metadata.md 6.1), and its place in the ring (6.2).
  * An extent is 4 MiB of storage; a slot of the log holds one extent number or FREE.
  */
-import { rawCrc32c } from './crc32c';
 import { decodeFields, viewOf, type RecordOf } from './field-table';
 import { type ActivityLogGeometry } from './layout';
 
@@ -18,6 +17,15 @@ export const AL_NO_SLOT = 0xffff;
 export const AL_MAX_SLOTS = 65534;
 const TYPE_UPDATE = 0;
 const TYPE_INITIALIZED = 0xffff;
+/** All initialized blocks are equal, and so are their checksums. */
+const CRC_OF_INITIALIZED = 0x709cc651;
+
+/** The CRC-32C of `data`, continued from `value`: `zlib.crc32c`, which this module may not import. */
+export type Crc32c = (data: Uint8Array, value: number) => number;
+
+/** The log's checksum starts at 0 and inverts nothing (metadata.md 6.1), so the usual inversions are undone. */
+const checksumOf = (crc32c: Crc32c, ...pieces: readonly Uint8Array[]): number =>
+  ~pieces.reduce((value, piece) => crc32c(piece, value), 0xffffffff) >>> 0;
 
 export const AL_BLOCK = {
   magic: { offset: 0, type: 'u32' },
@@ -55,7 +63,7 @@ export interface AlTransaction {
 }
 
 /** Writes a transaction into `block` (4096 bytes, every byte is set). Hand-made next to AL_BLOCK: it is hot. */
-export function encodeAlTransaction(transaction: AlTransaction, block: Uint8Array): void {
+export function encodeAlTransaction(transaction: AlTransaction, block: Uint8Array, crc32c: Crc32c): void {
   const view = viewOf(block);
   const { updates, contextStart, contextSize, slots } = transaction;
   if (updates.length > AL_UPDATES_PER_TRANSACTION)
@@ -77,7 +85,7 @@ export function encodeAlTransaction(transaction: AlTransaction, block: Uint8Arra
   const end = Math.min(AL_CONTEXT_PER_TRANSACTION, contextSize - contextStart);
   for (let i = 0; i < end; i++)
     view.setUint32(AL_BLOCK.context.offset + 4 * i, slots[contextStart + i] ?? AL_FREE);
-  view.setUint32(AL_BLOCK.crc.offset, rawCrc32c(block));
+  view.setUint32(AL_BLOCK.crc.offset, checksumOf(crc32c, block));
 }
 
 /** The start of the context window that follows `contextStart`. */
@@ -92,7 +100,7 @@ export function initializedAlBlock(): Uint8Array {
   const view = viewOf(block);
   view.setUint32(AL_BLOCK.magic.offset, AL_MAGIC);
   view.setUint16(AL_BLOCK.transactionType.offset, TYPE_INITIALIZED);
-  view.setUint32(AL_BLOCK.crc.offset, rawCrc32c(block));
+  view.setUint32(AL_BLOCK.crc.offset, CRC_OF_INITIALIZED);
   return block;
 }
 
@@ -127,13 +135,11 @@ export function writesThatEmpty(
 export type AlBlockKind = 'invalid' | 'initialized' | 'update' | 'unknown';
 
 /** Magic and checksum decide; 'unknown' is a valid block of a type that nobody writes. */
-export function classifyAlBlock(block: Uint8Array): AlBlockKind {
+export function classifyAlBlock(block: Uint8Array, crc32c: Crc32c): AlBlockKind {
   const view = viewOf(block);
   if (view.getUint32(AL_BLOCK.magic.offset) !== AL_MAGIC) return 'invalid';
   const field = AL_BLOCK.crc.offset;
-  let crc = rawCrc32c(block, 0, 0, field);
-  crc = rawCrc32c(NO_CRC, crc);
-  crc = rawCrc32c(block, crc, field + 4, AL_BLOCK_BYTES);
+  const crc = checksumOf(crc32c, block.subarray(0, field), NO_CRC, block.subarray(field + 4, AL_BLOCK_BYTES));
   if (crc !== view.getUint32(field)) return 'invalid';
   switch (view.getUint16(AL_BLOCK.transactionType.offset)) {
     case TYPE_UPDATE:

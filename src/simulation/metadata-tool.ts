@@ -1,3 +1,4 @@
+import { crc32c } from 'node:zlib';
 import { AL_BLOCK_BYTES, initializedActivityLog } from '../metadata/activity-log';
 import { type AlFinding, replayActivityLog } from '../metadata/activity-log-replay';
 import { EXTENT_SECTORS } from '../metadata/bitmap-geometry';
@@ -125,7 +126,7 @@ export function applyActivityLog(place: MetadataPlace): AppliedLog | { readonly 
   const { medium } = place;
   const findings: AlFinding[] = [];
   const log = medium.readNow(layout.alByte, layout.alBytes);
-  const replay = replayActivityLog(log, superblock, (finding) => findings.push(finding));
+  const replay = replayActivityLog(log, superblock, crc32c, (finding) => findings.push(finding));
   const primary = (superblock.flags & DeviceFlag.PRIMARY_IND) !== 0;
   if (primary && (replay.outcome === 'unusable' || replay.outcome === 'no-update')) {
     return { defect: `activity log is ${replay.outcome}` };

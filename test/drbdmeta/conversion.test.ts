@@ -1,5 +1,6 @@
 /** Meta-data that are converted, restored or taken over keep what the next resync needs. */
 import fs from 'node:fs';
+import { crc32c } from 'node:zlib';
 import { AL_BLOCK_BYTES, encodeAlTransaction } from '../../src/metadata/activity-log';
 import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL } from '../../src/metadata/layout';
 import { decodeRecord, encodeRecord, type MetaRecord } from '../../src/metadata/meta-record';
@@ -77,7 +78,7 @@ class Disk {
       slots,
       updates: [{ slot: 0, extent }],
     };
-    encodeAlTransaction(transaction, ring.subarray(0, AL_BLOCK_BYTES));
+    encodeAlTransaction(transaction, ring.subarray(0, AL_BLOCK_BYTES), crc32c);
     this.write(layoutFor(this.geometry).alByte, ring);
   }
   /** As DRBD 9.3.5 leaves it after cbt-start: feature bits, and a bookmark in slot 0. */

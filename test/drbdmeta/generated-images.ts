@@ -1,6 +1,7 @@
 /*
  * Random meta data, the same from the same seed: geometry, identifiers, bitmap, activity log.
  */
+import { crc32c } from 'node:zlib';
 import {
   AL_BLOCK_BYTES,
   alBlockOfTransaction,
@@ -116,7 +117,7 @@ export function randomActivityLog(random: Random, geometry: Geometry, extents: n
     const at = alBlockOfTransaction(number, geometry) * AL_BLOCK_BYTES;
     encodeAlTransaction(
       { number, contextSize, contextStart, slots, updates },
-      ring.subarray(at, at + AL_BLOCK_BYTES),
+      ring.subarray(at, at + AL_BLOCK_BYTES), crc32c,
     );
     for (const { slot, extent } of updates) slots[slot] = extent;
     contextStart = nextContextStart(contextStart, contextSize);

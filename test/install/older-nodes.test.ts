@@ -30,7 +30,7 @@ test.each(MAJORS)('under Node %i each program says which Node it needs', async (
       name,
       status: 1,
       stderr: expect.stringMatching(
-        `^udrbd needs Node 26 or newer, this is ${major}\\..*${node}/node`,
+        `^udrbd needs Node 26.15 or newer, this is ${major}\\..*${node}/node`,
       ) as string,
     });
   }

@@ -1,3 +1,4 @@
+import { crc32c } from 'node:zlib';
 import * as fc from 'fast-check';
 import {
   AL_BLOCK,
@@ -16,7 +17,6 @@ import {
 import { replayLegacyActivityLog, replayPmemActivityLog } from '../../src/metadata/activity-log-legacy';
 import { activeSet, replayActivityLog } from '../../src/metadata/activity-log-replay';
 import { bitmapBytePosition, bitmapWordIndex, bitsPerExtent } from '../../src/metadata/bitmap-geometry';
-import { crc32c, rawCrc32c } from '../../src/metadata/crc32c';
 import { BitmapSlotPrinter, wordsPerBuffer } from '../../src/metadata/dump-bitmap';
 import { dumpBody, dumpPreamble } from '../../src/metadata/dump-header';
 import { parseDump } from '../../src/metadata/dump-parser';
@@ -90,7 +90,7 @@ test('the fast encoder of a transaction agrees with the table', async () => {
         const contextStart = (window * AL_CONTEXT_PER_TRANSACTION) % contextSize;
         const slots = Array.from({ length: contextSize }, (_, i) => (i * 7919) % 5000);
         const fast = new Uint8Array(AL_BLOCK_BYTES).fill(0x55);
-        encodeAlTransaction({ number, updates, contextSize, contextStart, slots }, fast);
+        encodeAlTransaction({ number, updates, contextSize, contextStart, slots }, fast, crc32c);
         const pad = <T>(list: readonly T[], length: number, filler: T) =>
           Array.from({ length }, (_, i) => list[i] ?? filler);
         const table = encodeFields(
@@ -117,9 +117,9 @@ test('the fast encoder of a transaction agrees with the table', async () => {
           },
           AL_BLOCK_BYTES,
         );
-        viewOf(table).setUint32(AL_BLOCK.crc.offset, rawCrc32c(table));
+        viewOf(table).setUint32(AL_BLOCK.crc.offset, slowCrc(table, 0));
         expect(Buffer.compare(fast, table)).toBe(0);
-        expect(classifyAlBlock(fast)).toBe('update');
+        expect(classifyAlBlock(fast, crc32c)).toBe('update');
       },
     ),
     { numRuns: 60 },
@@ -154,12 +154,12 @@ test('replay gives exactly the extents that were active, from any starting numbe
           const at = alBlockOfTransaction(number, ring) * AL_BLOCK_BYTES;
           encodeAlTransaction(
             { number, contextSize, contextStart, slots, updates },
-            log.subarray(at, at + AL_BLOCK_BYTES),
+            log.subarray(at, at + AL_BLOCK_BYTES), crc32c,
           );
           for (const { slot, extent: to } of updates) slots[slot] = to;
           contextStart = nextContextStart(contextStart, contextSize);
         });
-        const replay = replayActivityLog(log, ring);
+        const replay = replayActivityLog(log, ring, crc32c);
         expect(replay.outcome).toBe('replay');
         expect([...replay.hotExtents]).toEqual([...activeSet(slots)]);
       },
@@ -175,7 +175,7 @@ test('no activity log makes the replay throw', async () => {
       fc.uint8Array({ minLength: 32768, maxLength: 32768 }),
       fc.nat({ max: 70000 }),
       (bytes, extents) => {
-        replayActivityLog(bytes, ring);
+        replayActivityLog(bytes, ring, crc32c);
         replayLegacyActivityLog(bytes, extents);
         replayPmemActivityLog(bytes, extents);
       },
@@ -193,29 +193,6 @@ function slowCrc(bytes: Uint8Array, seed: number): number {
   }
   return crc >>> 0;
 }
-
-test('the checksum of many pages is that of its pieces, wherever they begin in memory', () => {
-  const memory = Uint8Array.from({ length: 40_000 }, (_, index) => (index * index) >>> 7);
-  for (const [from, length] of [
-    [0, 4096],
-    [1, 8192],
-    [4, 36_000],
-    [7, 20_001],
-  ] as const) {
-    const bytes = memory.subarray(from, from + length);
-    expect(rawCrc32c(bytes, 0x9e3779b9)).toBe(slowCrc(bytes, 0x9e3779b9));
-  }
-});
-test('the sliced checksum is the checksum, in one piece or two', async () => {
-  await fc.assert(
-    fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat({ max: 300 }), (bytes, cut) => {
-      expect(rawCrc32c(bytes)).toBe(slowCrc(bytes, 0));
-      expect(crc32c(bytes)).toBe(~slowCrc(bytes, -1) >>> 0);
-      const at = Math.min(cut, bytes.length);
-      expect(rawCrc32c(bytes, rawCrc32c(bytes, 0, 0, at), at)).toBe(rawCrc32c(bytes));
-    }),
-  );
-});
 
 test('byte and word positions of a bit agree, and no two bits share one', () => {
   for (const maxPeers of [1, 3, 31]) {

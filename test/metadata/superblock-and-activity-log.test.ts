@@ -1,3 +1,4 @@
+import { crc32c } from 'node:zlib';
 import {
   AL_BLOCK_BYTES,
   alBlockOfTransaction,
@@ -10,7 +11,6 @@ import {
 } from '../../src/metadata/activity-log';
 import { replayActivityLog } from '../../src/metadata/activity-log-replay';
 import { bitmapBytePosition, extentByteRange } from '../../src/metadata/bitmap-geometry';
-import { crc32c, rawCrc32c } from '../../src/metadata/crc32c';
 import {
   attachCapacitySectors,
   computeLayout,
@@ -55,12 +55,6 @@ function open09(image: GoldenImage) {
   return { block, sb, layout, al };
 }
 
-test('crc32c has the check values of metadata.md 6.1', () => {
-  const text = new TextEncoder().encode('123456789');
-  expect(rawCrc32c(text)).toBe(0x58e3fa20);
-  expect(crc32c(text)).toBe(0xe3069283);
-});
-
 test('every golden v09 superblock re-encodes to its own bytes and its offsets are the computed ones', () => {
   expect(v09.length).toBeGreaterThanOrEqual(40);
   for (const image of v09) {
@@ -90,7 +84,7 @@ test('activity-log blocks written by kernels re-encode to their own bytes', () =
     const { al } = open09(image);
     for (let at = 0; at < al.length; at += AL_BLOCK_BYTES) {
       const block = al.subarray(at, at + AL_BLOCK_BYTES);
-      if (classifyAlBlock(block) !== 'update') continue;
+      if (classifyAlBlock(block, crc32c) !== 'update') continue;
       const fields = decodeAlBlock(block);
       const slots: number[] = [];
       fields.context.forEach((extent, i) => (slots[fields.contextStart + i] = extent));
@@ -105,7 +99,7 @@ test('activity-log blocks written by kernels re-encode to their own bytes', () =
             .slice(0, fields.nUpdates)
             .map((slot, i) => ({ slot, extent: fields.updateExtents[i] ?? 0 })),
         },
-        again,
+        again, crc32c,
       );
       expect(Buffer.from(again).equals(block)).toBe(true);
       blocks++;
@@ -119,7 +113,7 @@ test('replay finds the extents that the kernel had active when it lost power', (
   const image = v09.find((candidate) => candidate.id === 'kernel-9.3.3-crash');
   if (image === undefined) throw new Error('fixture missing');
   const { al, sb } = open09(image);
-  const replay = replayActivityLog(al, sb);
+  const replay = replayActivityLog(al, sb, crc32c);
   expect(replay.outcome).toBe('replay');
   expect([...replay.hotExtents]).toEqual([0, 1, 5, 7, 8, 13, 15]);
 });
@@ -128,12 +122,12 @@ test('a ring of initialized blocks has nothing to replay, also with only block 0
   const geometry = { alStripes: 2, alStripeSize4k: 4 };
   const ring = new Uint8Array(8 * 4096);
   for (let i = 0; i < 8; i++) ring.set(initializedAlBlock(), i * 4096);
-  expect(replayActivityLog(ring, geometry).outcome).toBe('nothing');
+  expect(replayActivityLog(ring, geometry, crc32c).outcome).toBe('nothing');
   ring[100] = 1;
-  expect(replayActivityLog(ring, geometry).outcome).toBe('nothing');
+  expect(replayActivityLog(ring, geometry, crc32c).outcome).toBe('nothing');
   ring[3 * 4096 + 100] = 1;
-  expect(replayActivityLog(ring, geometry).outcome).toBe('no-update');
-  expect(replayActivityLog(new Uint8Array(8 * 4096), geometry).outcome).toBe('unusable');
+  expect(replayActivityLog(ring, geometry, crc32c).outcome).toBe('no-update');
+  expect(replayActivityLog(new Uint8Array(8 * 4096), geometry, crc32c).outcome).toBe('unusable');
 });
 
 test('transactions wrap at 2^31 and 2^32 without losing the order', () => {
@@ -149,12 +143,12 @@ test('transactions wrap at 2^31 and 2^32 without losing the order', () => {
       const update = { slot: 99 - (step % 10), extent: step };
       encodeAlTransaction(
         { number, contextSize: 100, contextStart, slots, updates: [update] },
-        ring.subarray(at, at + 4096),
+        ring.subarray(at, at + 4096), crc32c,
       );
       slots[update.slot] = update.extent;
       contextStart = nextContextStart(contextStart, 100);
     }
-    const replay = replayActivityLog(ring, geometry);
+    const replay = replayActivityLog(ring, geometry, crc32c);
     expect([...replay.hotExtents]).toEqual([2, 3, 4, 5, 6, 7, 8, 9, 10, 11]);
     expect(replay.newest).toBe((start + 11) >>> 0);
   }

@@ -1,23 +1,13 @@
+import { crc32c } from 'node:zlib';
 import { type ConnectionDraft, type HostDraft } from '../drafts';
 import { EXIT_EXEC_ERROR } from '../report';
 import { type Checking, hostNames } from './rule';
 
-const CRC32C = 0x82f63b78;
 const SEED = 0x1a656f21;
-
-const table = Int32Array.from({ length: 256 }, (_, index) => {
-  let value = index;
-  for (let bit = 0; bit < 8; bit++) value = value & 1 ? (value >>> 1) ^ CRC32C : value >>> 1;
-  return value;
-});
 
 /** CRC-32C over an address text with DRBD's own start value and no final inversion; signed, as it is compared. */
 export function addressHash(text: string): number {
-  let crc = SEED;
-  for (let index = 0; index < text.length; index++) {
-    crc = (crc >>> 8) ^ (table[(crc ^ text.charCodeAt(index)) & 0xff] ?? 0);
-  }
-  return crc | 0;
+  return ~crc32c(Buffer.from(text, 'latin1'), ~SEED >>> 0);
 }
 
 function number(a: HostDraft, b: HostDraft, hashA: number, hashB: number): void {

@@ -1,6 +1,5 @@
 /** Check sums that the kernel's crypto interface has and OpenSSL has not, as bytes in the order of a little endian kernel. */
-import { crc32 } from 'node:zlib';
-import { crc32c } from '../../metadata/crc32c';
+import { crc32, crc32c } from 'node:zlib';
 import { type Digest } from '../../engine/ports';
 import { xxhash64 } from './xxhash64';
 import { type CheckSumName } from '../../program/digest-names';

@@ -1,5 +1,6 @@
 /** Digests under the names of the kernel's crypto interface; hashes by `node:crypto`. */
 import { createHash, createHmac } from 'node:crypto';
+import { crc32c } from 'node:zlib';
 import { checkSumName, opensslName } from '../../program/digest-names';
 import { type Digest, type Digests } from '../../engine/ports';
 import { checkSums } from './check-sums';
@@ -10,6 +11,8 @@ const sized = (digest: (data: Uint8Array) => Uint8Array): Digest => ({
 });
 
 export class NodeDigests implements Digests {
+  readonly crc32c = crc32c;
+
   /** The data path asks for the same few again and again. */
   private readonly hashes = new Map<string, Digest>();
 

@@ -26,6 +26,7 @@ import { Scope } from '../scope';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
+  readonly crc32c: MetaDataTarget['crc32c'];
   diskOptions(): DiskOptions;
   onMetaDataError(where: string): void;
   /** The dirty timer of the superblock expired (a log line). */
@@ -51,6 +52,7 @@ export class BackingDevice implements MetaDataTarget {
   readonly scheduler = this.owner.scheduler;
   /** Ends when this is no longer the device's disk. */
   readonly scope = new Scope();
+  readonly crc32c = this.owner.crc32c;
   readonly dataDisk = this.opened.dataDisk;
   readonly metaDisk = this.opened.metaDisk;
   /** The data disk and, if external, the meta-data disk. */

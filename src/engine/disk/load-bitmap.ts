@@ -80,7 +80,7 @@ function applyActivityLog(backing: Recovered, done: Done): void {
   const { superblock, metaDisk, layout, bitmap } = backing;
   const ring = new Uint8Array(alBlocks(superblock) * AL_BLOCK_BYTES);
   const onDiskDone = unlessFailed(done, () => {
-    const { outcome, hotExtents } = replayActivityLog(ring, superblock);
+    const { outcome, hotExtents } = replayActivityLog(ring, superblock, backing.crc32c);
     if (outcome === 'unusable' || outcome === 'no-update') return done(Errno.EIO);
     for (const extent of hotExtents)
       if (extent * AL_EXTENT_SECTORS < bitmap.sectors) {

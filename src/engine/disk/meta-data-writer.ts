@@ -1,4 +1,5 @@
 /** What the writers of superblock, bitmap and activity log share: one write at a time, and none while the meta-data move. */
+import { type Crc32c } from '../../metadata/activity-log';
 import { type Layout } from '../../metadata/layout';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
@@ -62,6 +63,7 @@ export abstract class MetaDataWriter implements Task {
 /** What the writers of meta-data share: the disks, the flush policy and where an error goes. */
 export interface MetaDataTarget {
   readonly scheduler: Scheduler;
+  readonly crc32c: Crc32c;
   readonly dataDisk: WatchedDisk;
   /** The same object as `dataDisk` with internal meta-data. */
   readonly metaDisk: WatchedDisk;

@@ -1,4 +1,5 @@
 /** The meta-data that a power cut at this moment would leave. They are read at every completion, and decoded only when they have changed. */
+import { crc32c } from 'node:zlib';
 import { replayActivityLog } from '../../metadata/activity-log-replay';
 import { bitmapBytePosition, EXTENT_SECTORS } from '../../metadata/bitmap-geometry';
 import { INDEX_INTERNAL, SECTOR, superblockByte } from '../../metadata/layout';
@@ -51,7 +52,7 @@ export class StoredMetaData {
   private hotExtents(superblock: Superblock09, offset: number, length: number): readonly number[] {
     if ((superblock.flags & DeviceFlag.PRIMARY_IND) === 0) return [];
     const bytes = this.read(offset, length);
-    const replay = (): number[] => [...replayActivityLog(bytes, superblock, () => undefined).hotExtents];
+    const replay = (): number[] => [...replayActivityLog(bytes, superblock, crc32c, () => undefined).hotExtents];
     return (this.lastLog = decoded(this.lastLog, bytes, replay)).value;
   }
 

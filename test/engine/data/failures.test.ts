@@ -1,3 +1,4 @@
+import { crc32c } from 'node:zlib';
 import { DiskState, ReplicationState } from '../../../src/contract/states';
 import { type Opener } from '../../../src/engine/application-io';
 import { type NetOptions } from '../../../src/engine/options';
@@ -190,7 +191,7 @@ test('after a crash of the Primary every block that differs from the peer is hot
     if (backing === undefined) throw new Error('no disk');
     const { alByte, alBytes, bitmapByte } = backing.layout;
     const hot = new Set(
-      replayActivityLog(image.subarray(alByte, alByte + alBytes), backing.superblock).hotExtents,
+      replayActivityLog(image.subarray(alByte, alByte + alBytes), backing.superblock, crc32c).hotExtents,
     );
     const slot = a.peer(1).bitmapSlot;
     for (let bit = 0; bit < backing.bitmap.bits; bit++) {

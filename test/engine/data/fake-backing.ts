@@ -1,3 +1,4 @@
+import { crc32c } from 'node:zlib';
 import { type BackingDevice, type BackingOwner } from '../../../src/engine/disk/backing-device';
 import { type AttachFailure, openBacking } from '../../../src/engine/disk/open-backing';
 import { type DiskOptions } from '../../../src/engine/options';
@@ -70,6 +71,7 @@ export function open(
 ): Opened {
   const errors: string[] = [];
   const owner: BackingOwner = {
+    crc32c,
     scheduler: clock,
     diskOptions: () => ({ ...DISK_OPTIONS, ...options }),
     onMetaDataError: (where) => errors.push(where),

@@ -3,6 +3,7 @@
  * (handshake, P_STATE) is done by hand: states are imposed by tests.
  */
 import { createHash } from 'node:crypto';
+import { crc32c } from 'node:zlib';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../../../src/contract/states';
 
 import { createConnection, createDevice, createResource } from '../../../src/engine/admin/object-tree';
@@ -132,6 +133,7 @@ export class Node {
       disks: new OneDisk(this.disk),
       network: { listen: none, connect: none },
       digests: {
+        crc32c,
         hash: (algorithm) => ({
           size: algorithm === 'sha1' ? 20 : 16,
           digest: (data) => new Uint8Array(createHash(algorithm).update(data).digest()),

@@ -1,5 +1,6 @@
 /** Hand-built objects for tests of the state side: what disks and peers would get is recorded. */
 
+import { crc32c } from 'node:zlib';
 import {
   deviceOptions,
   diskOptions,
@@ -67,7 +68,7 @@ export class World {
       random: { fill: refuse('fill'), u64: () => (this.nextRandom += 0x1000n), below: (limit) => limit - 1 },
       disks: { open: refuse('disks') },
       network: { listen: refuse('network'), connect: refuse('network') },
-      digests: { hash: () => undefined, hmac: () => undefined },
+      digests: { crc32c, hash: () => undefined, hmac: () => undefined },
       helpers: { program: 'drbdadm', run: (command) => void this.calls.push(`helper(${command})`) },
       log: { write: (level, line) => void this.log.push(level === 'info' ? line : `${level}: ${line}`) },
     };

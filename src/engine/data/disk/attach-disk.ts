@@ -32,6 +32,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
   const options = device.diskOptions;
   if (options === undefined) throw new Error(`drbd${minor} has no disk options`);
   const owner: BackingOwner = {
+    crc32c: device.resource.host.ports.digests.crc32c,
     scheduler: resource.scheduler,
     diskOptions: () => device.diskOptions ?? options,
     onMetaDataError: (where) => handleDiskError(device, where, 'meta-data'),

@@ -1,6 +1,7 @@
 // Differences from the kernel module that are tested here:
 // - An activity log transaction fails while other writes wait for its extents. udrbd: the writes fail: a write outside
 //   the activity log must not reach the disk. Kernel module: the writes go to the disk while it detaches.
+import { crc32c } from 'node:zlib';
 import { AL_EXTENT_SECTORS } from '../../../../src/engine/disk/extents';
 import { replayActivityLog } from '../../../../src/metadata/activity-log-replay';
 import { seeds } from '../../../depth';
@@ -20,7 +21,7 @@ function machine(seed: number, alExtents = 67, extents = 100) {
 /** The extents that apply-al would find after a crash. */
 function hotAfterCrash(image: Uint8Array, backing: ReturnType<typeof attach>): Set<number> {
   const { alByte, alBytes } = backing.layout;
-  return new Set(replayActivityLog(image.subarray(alByte, alByte + alBytes), backing.superblock).hotExtents);
+  return new Set(replayActivityLog(image.subarray(alByte, alByte + alBytes), backing.superblock, crc32c).hotExtents);
 }
 
 test('requests of one turn share one transaction, known extents need none', () => {
@@ -194,7 +195,7 @@ describe('al-extents changes on an attached disk', () => {
     host.clock.settle();
     const geometry = { alStripes: 1, alStripeSize4k: 2 };
     expect(log.slotCount).toBe(5);
-    expect([...replayActivityLog(log.copyRing(geometry), geometry).hotExtents]).toEqual([3, 4, 5, 6, 7]);
+    expect([...replayActivityLog(log.copyRing(geometry), geometry, crc32c).hotExtents]).toEqual([3, 4, 5, 6, 7]);
   });
 });
 
