@@ -78,16 +78,12 @@ const MEASURES: Readonly<Record<string, (head: Buffer) => Measures>> = {
 };
 
 function probe(head: Uint8Array, size: number): (tag: string) => string | undefined {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-head-'));
-  try {
-    const file = path.join(folder, 'head');
+  using folder = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'udrbd-head-'));
+    const file = path.join(folder.path, 'head');
     fs.writeFileSync(file, head, { mode: 0o600 });
     fs.truncateSync(file, Math.min(LARGEST_PROBE, Math.max(PROBED_SIZE, size)));
     const tags = ask('blkid', '--probe', '--output', 'export', file) ?? '';
     return (tag) => new RegExp(`^${tag}=(.+)$`, 'm').exec(tags)?.[1];
-  } finally {
-    fs.rmSync(folder, { recursive: true });
-  }
 }
 
 /** `bytes`: a piece at most. */

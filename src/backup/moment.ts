@@ -32,11 +32,8 @@ export class Moment {
   readonly flaws = new Map<number, readonly string[]>();
   private readonly line: JobLine<BackupRequest>;
   private onAnswer: (type: 'begun' | 'whole') => void = () => undefined;
-  private onFailed: (reason: string) => void = () => undefined;
   /** Rejects when the daemon has given the backup up. */
-  private readonly failed = new Promise<never>((_, reject) => {
-    this.onFailed = (reason) => reject(new SetupError(reason));
-  });
+  private readonly failed = Promise.withResolvers<never>();
 
   static async prepare(subject: Subject, scratchFolder: string): Promise<Moment> {
     const { devices, resource } = subject;
@@ -53,12 +50,12 @@ export class Moment {
     private readonly subject: Subject,
     private readonly scratch: string,
   ) {
-    this.failed.catch(() => undefined);
+    this.failed.promise.catch(() => undefined);
     this.line = connectJob<BackupAnswer>(
       workerFolderOf(subject.directory, subject.resource.name),
       (answer) => {
         if (answer.type === 'image') this.images.push(answer);
-        else if (answer.type === 'failed') this.onFailed(answer.reason);
+        else if (answer.type === 'failed') this.failed.reject(new SetupError(answer.reason));
         else this.onAnswer(answer.type);
       },
       () => this.onFailed('the daemon was reloaded, or has died'),
@@ -70,7 +67,7 @@ export class Moment {
       (resolve) => (this.onAnswer = (type) => type === expected && resolve()),
     );
     this.line.send(request);
-    return Promise.race([answered, this.failed]);
+    return Promise.race([answered, this.failed.promise]);
   }
 
   begin(inconsistent: boolean, wishes?: Wishes): Promise<void> {
@@ -100,9 +97,9 @@ export class Moment {
   /** Resolves only if `reading` does, and all that it has read is of the moment. The daemon's reason explains most. */
   async confirm(reading: Promise<unknown>): Promise<void> {
     try {
-      await Promise.race([this.failed, reading]);
+      await Promise.race([this.failed.promise, reading]);
     } catch (error) {
-      await Promise.race([this.failed, new Promise((resolve) => setTimeout(resolve, REASON_FOLLOWS))]);
+      await Promise.race([this.failed.promise, new Promise((resolve) => setTimeout(resolve, REASON_FOLLOWS))]);
       throw error;
     }
     await this.ask({ type: 'finish' }, 'whole');

@@ -19,12 +19,8 @@ const START_PATIENCE = 30;
 function openScratch(folder: string): ScratchFile {
   // The daemon would wait for itself.
   if (isOnOwnDevice(folder)) throw new Error('it is on a device of udrbd');
-  const own = fs.mkdtempSync(path.join(folder, 'udrbd-scratch-'));
-  try {
-    return new ScratchFile(fs.openSync(path.join(own, 'old'), 'wx+', 0o600));
-  } finally {
-    fs.rmSync(own, { recursive: true });
-  }
+  using own = fs.mkdtempDisposableSync(path.join(folder, 'udrbd-scratch-'));
+    return new ScratchFile(fs.openSync(path.join(own.path, 'old'), 'wx+', 0o600));
 }
 
 function serve(directory: string, key: string, files: ReadonlyMap<number, ScratchFile>): Promise<void> {

@@ -74,8 +74,8 @@ export function commitInto(base: string, file: string): void {
  */
 export class ServedImage {
   static async open(file: string, access: 'read' | 'write', context?: string): Promise<ServedImage> {
-    const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-nbd-'));
-    const socket = path.join(folder, 'socket');
+    using folder = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'udrbd-nbd-'));
+    const socket = path.join(folder.path, 'socket');
     const options = [
       '-f',
       'qcow2',
@@ -90,15 +90,11 @@ export class ServedImage {
     );
     let outcome: SetupError | undefined;
     void ended.then((problem) => (outcome = problem ?? new NoVerdict('qemu-nbd has ended')));
-    try {
       for (; ; await pause(2)) {
         const image = await NbdPipeline.open(socket, context, file).catch(() => undefined);
         if (image !== undefined) return new ServedImage(image, ended);
         if (outcome !== undefined) throw outcome;
       }
-    } finally {
-      fs.rmSync(folder, { recursive: true, force: true });
-    }
   }
   private constructor(
     readonly image: NbdPipeline,

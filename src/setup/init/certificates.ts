@@ -78,13 +78,12 @@ function authorityBesides(file: string, suffix: string): string {
 
 /** `former`: the resource file next to which the authority lies, if there is one already. */
 export function certificates(cluster: Cluster, former: string | undefined): Record<string, string> {
-  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-tls-'));
-  try {
+  using folder = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'udrbd-tls-'));
     const authorityKey = former === undefined ? newKey() : authorityBesides(former, AUTHORITY_KEY);
     const authority =
       former === undefined
         ? signed(
-            folder,
+            folder.path,
             { key: authorityKey },
             'none',
             `/O=udrbd/CN=${cluster.name}`,
@@ -97,7 +96,7 @@ export function certificates(cluster: Cluster, former: string | undefined): Reco
       files[`.node-${name}.key`] = key;
       const how = '-cert authority -keyfile authorityKey -extensions node';
       files[`.node-${name}.pem`] = signed(
-        folder,
+        folder.path,
         { key, authority, authorityKey },
         name,
         `/CN=${name.slice(0, 64)}`,
@@ -105,7 +104,4 @@ export function certificates(cluster: Cluster, former: string | undefined): Reco
       );
     }
     return files;
-  } finally {
-    fs.rmSync(folder, { recursive: true, force: true });
-  }
 }
