@@ -79,11 +79,11 @@ const MEASURES: Readonly<Record<string, (head: Buffer) => Measures>> = {
 
 function probe(head: Uint8Array, size: number): (tag: string) => string | undefined {
   using folder = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'udrbd-head-'));
-    const file = path.join(folder.path, 'head');
-    fs.writeFileSync(file, head, { mode: 0o600 });
-    fs.truncateSync(file, Math.min(LARGEST_PROBE, Math.max(PROBED_SIZE, size)));
-    const tags = ask('blkid', '--probe', '--output', 'export', file) ?? '';
-    return (tag) => new RegExp(`^${tag}=(.+)$`, 'm').exec(tags)?.[1];
+  const file = path.join(folder.path, 'head');
+  fs.writeFileSync(file, head, { mode: 0o600 });
+  fs.truncateSync(file, Math.min(LARGEST_PROBE, Math.max(PROBED_SIZE, size)));
+  const tags = ask('blkid', '--probe', '--output', 'export', file) ?? '';
+  return (tag) => new RegExp(`^${tag}=(.+)$`, 'm').exec(tags)?.[1];
 }
 
 /** `bytes`: a piece at most. */

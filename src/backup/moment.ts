@@ -58,7 +58,7 @@ export class Moment {
         else if (answer.type === 'failed') this.failed.reject(new SetupError(answer.reason));
         else this.onAnswer(answer.type);
       },
-      () => this.onFailed('the daemon was reloaded, or has died'),
+      () => this.failed.reject(new SetupError('the daemon was reloaded, or has died')),
     );
   }
 
@@ -99,7 +99,10 @@ export class Moment {
     try {
       await Promise.race([this.failed.promise, reading]);
     } catch (error) {
-      await Promise.race([this.failed.promise, new Promise((resolve) => setTimeout(resolve, REASON_FOLLOWS))]);
+      await Promise.race([
+        this.failed.promise,
+        new Promise((resolve) => setTimeout(resolve, REASON_FOLLOWS)),
+      ]);
       throw error;
     }
     await this.ask({ type: 'finish' }, 'whole');

@@ -20,7 +20,7 @@ function openScratch(folder: string): ScratchFile {
   // The daemon would wait for itself.
   if (isOnOwnDevice(folder)) throw new Error('it is on a device of udrbd');
   using own = fs.mkdtempDisposableSync(path.join(folder, 'udrbd-scratch-'));
-    return new ScratchFile(fs.openSync(path.join(own.path, 'old'), 'wx+', 0o600));
+  return new ScratchFile(fs.openSync(path.join(own.path, 'old'), 'wx+', 0o600));
 }
 
 function serve(directory: string, key: string, files: ReadonlyMap<number, ScratchFile>): Promise<void> {

@@ -72,22 +72,22 @@ export class ConfigGrammar extends HostGrammar {
   // ---- connections
 
   private readonly pairEnd = this.RULE('pairEnd', (): tree.PairNode['via'] =>
-    this.OR<tree.PairNode['via']>({
+    this.OR({
       DEF: [
         {
-          ALT: () => {
+          ALT: (): tree.PairNode['via'] => {
             this.CONSUME(Semicolon);
             return undefined;
           },
         },
         {
-          ALT: () => {
+          ALT: (): tree.PairNode['via'] => {
             this.CONSUME(KVia);
-            return this.OR1<tree.PairNode['via']>({
+            return this.OR1({
               DEF: [
-                { ALT: () => this.SUBRULE(this.proxyOn) },
+                { ALT: (): tree.PairNode['via'] => this.SUBRULE(this.proxyOn) },
                 {
-                  ALT: () => {
+                  ALT: (): tree.PairNode['via'] => {
                     const keyword = this.CONSUME(KOutsideAddress);
                     const address = this.SUBRULE(this.address);
                     this.CONSUME1(Semicolon);
@@ -173,9 +173,9 @@ export class ConfigGrammar extends HostGrammar {
   });
 
   private readonly showStatement = this.RULE('showStatement', (): tree.ShowNode =>
-    this.OR<tree.ShowNode>([
+    this.OR([
       {
-        ALT: () => {
+        ALT: (): tree.ShowNode => {
           const keyword = this.CONSUME(KPeerNodeId);
           const value = this.CONSUME(Integer);
           this.CONSUME(Semicolon);
@@ -183,7 +183,7 @@ export class ConfigGrammar extends HostGrammar {
         },
       },
       {
-        ALT: () => {
+        ALT: (): tree.ShowNode => {
           const keyword = this.CONSUME(KCstate);
           const value = this.CONSUME(Str);
           this.CONSUME1(Semicolon);

@@ -345,17 +345,17 @@ export abstract class HostGrammar extends SectionGrammar {
   protected readonly floatingHost = this.RULE('floatingHost', (): tree.HostNode => {
     const keyword = this.CONSUME(KFloating);
     const address = this.SUBRULE(this.address);
-    return this.OR1<tree.HostNode>({
+    return this.OR1({
       DEF: [
         {
-          ALT: () => {
+          ALT: (): tree.HostNode => {
             const open = this.CONSUME(LBrace);
             const { items, close } = this.body(this.hostItems, expectHostItem);
             return new Host('floating', keyword, [], address, open, items, close);
           },
         },
         {
-          ALT: () => {
+          ALT: (): tree.HostNode => {
             const close = this.CONSUME(Semicolon);
             return new Host('floating', keyword, [], address, undefined, [], close);
           },

@@ -73,7 +73,10 @@ async function runInput(): Promise<void> {
   for await (const line of lines) {
     const command = line.trim();
     if (command.includes('\0')) {
-      print(2, 'drbd-proxy-ctl: the script has NUL bytes. If it is UTF-16, convert it: iconv -f UTF-16LE -t UTF-8\n');
+      print(
+        2,
+        'drbd-proxy-ctl: the script has NUL bytes. If it is UTF-16, convert it: iconv -f UTF-16LE -t UTF-8\n',
+      );
       process.exitCode = 1;
       break;
     }

@@ -117,7 +117,8 @@ export function randomActivityLog(random: Random, geometry: Geometry, extents: n
     const at = alBlockOfTransaction(number, geometry) * AL_BLOCK_BYTES;
     encodeAlTransaction(
       { number, contextSize, contextStart, slots, updates },
-      ring.subarray(at, at + AL_BLOCK_BYTES), crc32c,
+      ring.subarray(at, at + AL_BLOCK_BYTES),
+      crc32c,
     );
     for (const { slot, extent } of updates) slots[slot] = extent;
     contextStart = nextContextStart(contextStart, contextSize);

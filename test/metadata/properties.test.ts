@@ -154,7 +154,8 @@ test('replay gives exactly the extents that were active, from any starting numbe
           const at = alBlockOfTransaction(number, ring) * AL_BLOCK_BYTES;
           encodeAlTransaction(
             { number, contextSize, contextStart, slots, updates },
-            log.subarray(at, at + AL_BLOCK_BYTES), crc32c,
+            log.subarray(at, at + AL_BLOCK_BYTES),
+            crc32c,
           );
           for (const { slot, extent: to } of updates) slots[slot] = to;
           contextStart = nextContextStart(contextStart, contextSize);

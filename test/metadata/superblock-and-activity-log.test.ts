@@ -99,7 +99,8 @@ test('activity-log blocks written by kernels re-encode to their own bytes', () =
             .slice(0, fields.nUpdates)
             .map((slot, i) => ({ slot, extent: fields.updateExtents[i] ?? 0 })),
         },
-        again, crc32c,
+        again,
+        crc32c,
       );
       expect(Buffer.from(again).equals(block)).toBe(true);
       blocks++;
@@ -143,7 +144,8 @@ test('transactions wrap at 2^31 and 2^32 without losing the order', () => {
       const update = { slot: 99 - (step % 10), extent: step };
       encodeAlTransaction(
         { number, contextSize: 100, contextStart, slots, updates: [update] },
-        ring.subarray(at, at + 4096), crc32c,
+        ring.subarray(at, at + 4096),
+        crc32c,
       );
       slots[update.slot] = update.extent;
       contextStart = nextContextStart(contextStart, 100);

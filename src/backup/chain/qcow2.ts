@@ -90,11 +90,11 @@ export class ServedImage {
     );
     let outcome: SetupError | undefined;
     void ended.then((problem) => (outcome = problem ?? new NoVerdict('qemu-nbd has ended')));
-      for (; ; await pause(2)) {
-        const image = await NbdPipeline.open(socket, context, file).catch(() => undefined);
-        if (image !== undefined) return new ServedImage(image, ended);
-        if (outcome !== undefined) throw outcome;
-      }
+    for (; ; await pause(2)) {
+      const image = await NbdPipeline.open(socket, context, file).catch(() => undefined);
+      if (image !== undefined) return new ServedImage(image, ended);
+      if (outcome !== undefined) throw outcome;
+    }
   }
   private constructor(
     readonly image: NbdPipeline,

@@ -392,7 +392,11 @@ export class ActivityLog extends MetaDataWriter {
   /** Encodes the next transaction into `block`. Returns its byte offset in the ring. */
   private encodeNext(slots: Uint32Array, updates: readonly AlUpdate[], ring: ActivityLogGeometry): number {
     const { nextTransaction: number, contextStart } = this;
-    encodeAlTransaction({ number, contextSize: slots.length, updates, contextStart, slots }, this.block, this.target.crc32c);
+    encodeAlTransaction(
+      { number, contextSize: slots.length, updates, contextStart, slots },
+      this.block,
+      this.target.crc32c,
+    );
     this.nextTransaction = (number + 1) >>> 0;
     this.contextStart = nextContextStart(contextStart, slots.length);
     return alBlockOfTransaction(number, ring) * AL_BLOCK_BYTES;

@@ -79,29 +79,29 @@ function authorityBesides(file: string, suffix: string): string {
 /** `former`: the resource file next to which the authority lies, if there is one already. */
 export function certificates(cluster: Cluster, former: string | undefined): Record<string, string> {
   using folder = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'udrbd-tls-'));
-    const authorityKey = former === undefined ? newKey() : authorityBesides(former, AUTHORITY_KEY);
-    const authority =
-      former === undefined
-        ? signed(
-            folder.path,
-            { key: authorityKey },
-            'none',
-            `/O=udrbd/CN=${cluster.name}`,
-            '-selfsign -keyfile key -extensions authority',
-          )
-        : authorityBesides(former, AUTHORITY);
-    const files: Record<string, string> = { [AUTHORITY]: authority, [AUTHORITY_KEY]: authorityKey };
-    for (const { name } of cluster.nodes) {
-      const key = newKey();
-      files[`.node-${name}.key`] = key;
-      const how = '-cert authority -keyfile authorityKey -extensions node';
-      files[`.node-${name}.pem`] = signed(
-        folder.path,
-        { key, authority, authorityKey },
-        name,
-        `/CN=${name.slice(0, 64)}`,
-        how,
-      );
-    }
-    return files;
+  const authorityKey = former === undefined ? newKey() : authorityBesides(former, AUTHORITY_KEY);
+  const authority =
+    former === undefined
+      ? signed(
+          folder.path,
+          { key: authorityKey },
+          'none',
+          `/O=udrbd/CN=${cluster.name}`,
+          '-selfsign -keyfile key -extensions authority',
+        )
+      : authorityBesides(former, AUTHORITY);
+  const files: Record<string, string> = { [AUTHORITY]: authority, [AUTHORITY_KEY]: authorityKey };
+  for (const { name } of cluster.nodes) {
+    const key = newKey();
+    files[`.node-${name}.key`] = key;
+    const how = '-cert authority -keyfile authorityKey -extensions node';
+    files[`.node-${name}.pem`] = signed(
+      folder.path,
+      { key, authority, authorityKey },
+      name,
+      `/CN=${name.slice(0, 64)}`,
+      how,
+    );
+  }
+  return files;
 }

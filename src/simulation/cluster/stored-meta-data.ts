@@ -52,7 +52,9 @@ export class StoredMetaData {
   private hotExtents(superblock: Superblock09, offset: number, length: number): readonly number[] {
     if ((superblock.flags & DeviceFlag.PRIMARY_IND) === 0) return [];
     const bytes = this.read(offset, length);
-    const replay = (): number[] => [...replayActivityLog(bytes, superblock, crc32c, () => undefined).hotExtents];
+    const replay = (): number[] => [
+      ...replayActivityLog(bytes, superblock, crc32c, () => undefined).hotExtents,
+    ];
     return (this.lastLog = decoded(this.lastLog, bytes, replay)).value;
   }
 

@@ -21,7 +21,9 @@ function machine(seed: number, alExtents = 67, extents = 100) {
 /** The extents that apply-al would find after a crash. */
 function hotAfterCrash(image: Uint8Array, backing: ReturnType<typeof attach>): Set<number> {
   const { alByte, alBytes } = backing.layout;
-  return new Set(replayActivityLog(image.subarray(alByte, alByte + alBytes), backing.superblock, crc32c).hotExtents);
+  return new Set(
+    replayActivityLog(image.subarray(alByte, alByte + alBytes), backing.superblock, crc32c).hotExtents,
+  );
 }
 
 test('requests of one turn share one transaction, known extents need none', () => {
@@ -195,7 +197,9 @@ describe('al-extents changes on an attached disk', () => {
     host.clock.settle();
     const geometry = { alStripes: 1, alStripeSize4k: 2 };
     expect(log.slotCount).toBe(5);
-    expect([...replayActivityLog(log.copyRing(geometry), geometry, crc32c).hotExtents]).toEqual([3, 4, 5, 6, 7]);
+    expect([...replayActivityLog(log.copyRing(geometry), geometry, crc32c).hotExtents]).toEqual([
+      3, 4, 5, 6, 7,
+    ]);
   });
 });
 
