@@ -1,5 +1,27 @@
 #!/bin/sh
 # What drbd-reactor's promoter calls from its overrides of drbd-promote@: drbd-service-shim.sh VERB RESOURCE
+# and what drbd-graceful-disconnect.service calls: drbd-service-shim.sh graceful-disconnect|graceful-reconnect
+
+# Lines of `RESOURCE PEER-NODE-ID`. A connection that was StandAlone before stays so.
+disconnected=${UDRBD_RUN_DIR:-/run/udrbd}/graceful-disconnect
+for_each_peer() {
+  # A peer may have been removed meanwhile, and the others still need their turn.
+  while read -r name peer; do /usr/bin/drbdsetup "$1" "$name" "$peer" || :; done <"$disconnected"
+}
+case $1 in
+graceful-disconnect)
+  peers=$(/usr/bin/drbdsetup events2 --now |
+    sed -n '/ connection:StandAlone/d; s/^exists connection name:\([^ ]*\) peer-node-id:\([0-9]*\) .*/\1 \2/p')
+  [ -n "$peers" ] || exit 0
+  printf '%s\n' "$peers" >>"$disconnected" && for_each_peer disconnect
+  exit
+  ;;
+graceful-reconnect)
+  [ ! -f "$disconnected" ] || for_each_peer connect
+  exec rm -f "$disconnected"
+  ;;
+esac
+
 if [ $# != 2 ]; then
   echo 'usage: drbd-service-shim.sh adjust|down|primary|secondary[-force|-secondary-force][-or-escalate] RESOURCE' >&2
   exit 1

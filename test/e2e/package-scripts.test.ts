@@ -26,6 +26,21 @@ test("drbd-reactor's stop command demotes by force when the device is held open"
   expect(text('systemd/drbd-promote@.service')).toContain('OnFailureJobMode=replace-irreversibly');
 });
 
+test('after a restart of the network, only the peers that were not StandAlone are connected again', () => {
+  const peer = (id: number, state: string): string =>
+    `echo exists connection name:r0 peer-node-id:${id} conn-name:n connection:${state} role:Unknown`;
+  const standIn = `#!/bin/sh\n[ "$1" = events2 ] || exec echo "$*"\n${peer(1, 'StandAlone')}\n${peer(2, 'Connected')}\n`;
+  fs.writeFileSync(`${folder}/drbdsetup`, standIn, { mode: 0o755 });
+  const shim = text('drbd-service-shim.sh').replaceAll('/usr/bin/', `${folder}/`);
+  const env = { ...process.env, UDRBD_RUN_DIR: folder };
+  const calls = ['disconnect', 'reconnect', 'reconnect'].map((verb) =>
+    spawnSync('sh', ['-c', shim, 'shim', `graceful-${verb}`], { encoding: 'utf8', env }),
+  );
+  expect(calls).toMatchObject(
+    ['disconnect r0 2\n', 'connect r0 2\n', ''].map((stdout) => ({ status: 0, stdout })),
+  );
+});
+
 test('prerm leaves alone a process that a stale pid file names', async () => {
   const other = spawn('cat');
   const ended = once(other, 'exit');
