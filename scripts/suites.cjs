@@ -32,6 +32,7 @@ const LONG_FILES = [
   'test/drbdmeta/differences.test.ts',
   'test/drbdmeta/golden-command-lines.test.ts',
   'test/drbdmeta/power-cut.test.ts',
+  'test/drbdmeta/recorded-sessions.test.ts',
   'test/drbdsetup/fence-handlers.test.ts',
   'test/drbdsetup/ocf-agent.test.ts',
   'test/drbdsetup/program.test.ts',
@@ -43,6 +44,7 @@ const LONG_FILES = [
   'test/e2e/backup.test.ts',
   'test/e2e/bad-input.test.ts',
   'test/e2e/block-device.test.ts',
+  'test/e2e/changed-blocks.test.ts',
   'test/e2e/check-agrees-with-up.test.ts',
   'test/e2e/close-and-demote.test.ts',
   'test/e2e/containers.test.ts',
@@ -107,6 +109,7 @@ const LONG_FILES = [
 /** Only a suite runs these. `npx jest PATH` runs any other file. */
 const ONLY_IN_SUITES = [
   'test/slow/',
+  'test/conformance/.*-current',
   'test/kernel-peer/',
   'test/stock-kernels/',
   'test/soak/',
@@ -266,6 +269,7 @@ const suites = {
   'operations-three-disks': operationsOn('three-disks'),
   'operations-tiebreaker': operationsOn('tiebreaker'),
   'operations-two-disks-client': operationsOn('two-disks-client'),
+  'drbd-utils': { what: 'the three tools against drbd-utils 9.36.2, and its own tests', ...inBand('test/conformance/.*-current', 'test/conformance/drbd-utils-tests', 'test/drbdsetup/message-scripts'), needs: 'UDRBD_DRBD_UTILS' },
   drbd9: { what: "the kernel's DRBD 9 as the peer", ...inBand('test/kernel-peer/[^/]+$'), needs: 'UDRBD_KERNEL_MODULES' },
   piraeus: { what: 'the chart under the real Piraeus', ...inBand('test/kubernetes/cluster/piraeus'), needs: 'UDRBD_PIRAEUS' },
   reactor: { what: '`udrbd apply` with drbd-reactor', ...inBand('test/clients/reactor', 'test/clients/daily-work'), needs: 'UDRBD_REACTOR' },

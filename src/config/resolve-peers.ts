@@ -68,10 +68,11 @@ function completePeerDevices(connection: ConnectionDraft, peer: HostDraft): void
     device.peerVolume = volume;
     if (volume === undefined) continue;
     const diskless = volume.disk === undefined || volume.disk === 'none';
-    if (diskless && peer.kind !== 'generated') device.options.push(implied('bitmap', 'no'));
-    if (volume.tiebreaker === 'no' && !device.options.some((option) => option.name === 'peer-tiebreaker')) {
-      device.options.push(implied('peer-tiebreaker', 'no'));
-    }
+    const switchOff = (name: string): void => {
+      if (!device.options.some((option) => option.name === name)) device.options.push(implied(name, 'no'));
+    };
+    if (diskless && peer.kind !== 'generated') switchOff('bitmap');
+    if (volume.tiebreaker === 'no') switchOff('peer-tiebreaker');
   }
 }
 

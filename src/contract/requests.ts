@@ -69,6 +69,8 @@ export interface Attach extends OnMinor {
   /** See `MetaIndex`. */
   readonly metaIndex: number;
   readonly options: DiskOptions;
+  /** A split brain with a connected peer is resolved by a resync of this disk. */
+  readonly discardMyData?: boolean;
 }
 export interface ChangeDiskOptions extends OnMinor, Changes {
   readonly command: 'disk-options';
@@ -107,6 +109,14 @@ export interface SuspendIo extends OnMinor {
 }
 export interface ResumeIo extends OnMinor {
   readonly command: 'resume-io';
+}
+export interface UseBookmark extends OnMinor {
+  readonly command: 'cbt-flush' | 'cbt-stop' | 'cbt-status';
+}
+export interface StartBookmark extends OnMinor {
+  readonly command: 'cbt-start';
+  /** 16 hexadecimal digits. */
+  readonly id: string;
 }
 export interface Outdate extends OnMinor {
   readonly command: 'outdate';
@@ -175,6 +185,8 @@ export type ControlRequest =
   | Invalidate
   | SuspendIo
   | ResumeIo
+  | UseBookmark
+  | StartBookmark
   | Outdate
   | NewPeer
   | ChangeNetOptions
@@ -197,4 +209,12 @@ export interface ControlReply {
   readonly infoTexts: readonly string[];
   /** Only for `get-timeout-type`. */
   readonly timeoutType?: number;
+  /** Only for `cbt-status`, while changes are tracked. */
+  readonly bookmark?: {
+    readonly id: string;
+    readonly since: string;
+    readonly isValid: boolean;
+    readonly bitmapUuid: string;
+    readonly dagtag: number;
+  };
 }

@@ -5,6 +5,7 @@
 import { wordsPerBuffer } from '../metadata/dump-bitmap';
 import { roundUp } from '../metadata/layout';
 import { SegmentStore } from './segment-store';
+import { type SlotPlan } from './slot-plan';
 
 export class BitmapCollector {
   private readonly store = new SegmentStore();
@@ -17,24 +18,24 @@ export class BitmapCollector {
   private total = 0;
   private kept = 0;
   private longest = 0;
-  /** Words a slot that are written; what pads the last sector is zero. */
-  private wordsUsed = 0;
 
   /** Keeps no more than fits into `areaBytes`. */
   constructor(
     private readonly maxPeers: number,
     areaBytes: number,
+    private readonly plan: SlotPlan,
   ) {
     this.segmentWords = wordsPerBuffer(maxPeers);
     this.limit = Math.ceil(areaBytes / 4 / maxPeers);
     this.words = new Uint32Array(Math.min(this.segmentWords, this.limit));
   }
 
+  /** `slot` as the dump numbers it. */
   run(slot: number, count: number, high: number, low: number): void {
     if (slot !== this.slot) this.startSlot(slot);
     this.total += 2 * count;
     this.longest = Math.max(this.longest, this.total);
-    let remaining = Math.min(2 * count, this.limit - this.kept);
+    let remaining = this.plan.kept.includes(slot) ? Math.min(2 * count, this.limit - this.kept) : 0;
     let odd = false;
     while (remaining > 0) {
       const part = Math.min(remaining, this.words.length - this.filled);
@@ -69,20 +70,16 @@ export class BitmapCollector {
     this.filled = 0;
   }
 
-  /**
-   * Bytes to write, padded to the sector size. The reference goes by the last slot; here a longer slot counts too, as far
-   * as its words can mean anything (`meaningful` words a slot).
-   */
-  byteCount(sectorSize: number, meaningful: number): number {
-    this.wordsUsed = Math.max(this.total, Math.min(this.longest, meaningful));
-    return roundUp(this.wordsUsed * this.maxPeers * 4, sectorSize);
+  /** Bytes to write for the longest slot, padded with zeros to the sector size. */
+  byteCount(sectorSize: number): number {
+    return roundUp(this.longest * this.maxPeers * 4, sectorSize);
   }
 
   /** Hands out the interleaved bitmap, `bytes` in all, in pieces that are only valid during the call. */
   interleave(bytes: number, buffer: Uint8Array, write: (piece: Uint8Array, offset: number) => void): void {
     this.endSegment();
     const step = this.segmentWords * this.maxPeers * 4;
-    const cursors = Array.from({ length: this.maxPeers }, (_, slot) => this.store.cursor(slot));
+    const cursors = this.plan.kept.map((slot) => this.store.cursor(slot));
     for (let at = 0; at < bytes; at += step) {
       const piece = buffer.subarray(0, Math.min(step, bytes - at));
       const out = new Uint32Array(piece.buffer, piece.byteOffset, piece.length / 4);
@@ -90,12 +87,23 @@ export class BitmapCollector {
       cursors.forEach((next, slot) => {
         const segment = next();
         if (segment === undefined) return;
-        const used = Math.min(segment.length, this.wordsUsed - at / 4 / this.maxPeers);
-        for (let k = 0, to = slot; k < used && to < out.length; k++, to += this.maxPeers)
+        for (let k = 0, to = slot; k < segment.length && to < out.length; k++, to += this.maxPeers)
           out[to] = segment.words === undefined ? segment.value : (segment.words[k] ?? 0);
       });
+      this.fillAddedSlots(out.subarray(0, this.longest * this.maxPeers - at / 4));
       write(piece, at);
     }
+  }
+
+  private fillAddedSlots(rows: Uint32Array): void {
+    const { kept, dayZero } = this.plan;
+    if (kept.length === this.maxPeers) return;
+    for (let row = 0; row < rows.length; row += this.maxPeers)
+      rows.fill(
+        dayZero === undefined ? ~0 : (rows[row + dayZero] ?? 0),
+        row + kept.length,
+        row + this.maxPeers,
+      );
   }
 
   close(): void {

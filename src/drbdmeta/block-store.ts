@@ -31,6 +31,8 @@ export interface BlockStore {
 export interface OpenFlags {
   readonly exclusive: boolean;
   readonly direct: boolean;
+  /** The device may be a snapshot that cannot be written. */
+  readonly readOnly?: boolean;
   /** When a plain file is locked, as daemons lock their disks: it cannot be opened exclusively. */
   readonly lock?: 'now' | 'before-change' | undefined;
 }
@@ -56,10 +58,11 @@ export function forgetMemory(): void {
   bounceMemory = undefined;
 }
 
-/** Opens for reading and writing. Throws the system's error, and DiskInUse. */
+/** Throws the system's error, and DiskInUse. */
 export function openBlockStore(path: string, flags: OpenFlags): BlockStore {
-  const { O_RDWR, O_DIRECT = 0, O_EXCL } = fs.constants;
-  const fd = fs.openSync(path, O_RDWR | (flags.direct ? O_DIRECT : 0) | (flags.exclusive ? O_EXCL : 0));
+  const { O_RDONLY, O_RDWR, O_DIRECT = 0, O_EXCL } = fs.constants;
+  const access = flags.readOnly === true ? O_RDONLY : O_RDWR;
+  const fd = fs.openSync(path, access | (flags.direct ? O_DIRECT : 0) | (flags.exclusive ? O_EXCL : 0));
   try {
     const store = new FileStore(fd, path, flags.direct, flags.lock !== undefined);
     if (flags.lock === 'now') store.beforeChange();
@@ -169,7 +172,7 @@ class FileStore implements BlockStore {
     } catch (error) {
       // A piece that direct I/O does not like (an odd tail, strange memory): through the page cache once.
       if (!this.direct || errorCode(error) !== 'EINVAL') throw error;
-      const buffered = fs.openSync(this.path, fs.constants.O_RDWR);
+      const buffered = fs.openSync(this.path, write ? 'r+' : 'r');
       try {
         // Pages may be older than the disk, if it was written by another name or from another machine.
         dropCleanPagesNow(buffered);

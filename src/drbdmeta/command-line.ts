@@ -2,7 +2,6 @@
  * drbdmeta's options (metadata.md 8.1), scanned as GNU getopt_long does: options anywhere, long names abbreviated.
  */
 import { type LongOption, scanOptions } from '../options/getopt-long';
-import { whyNotOffered } from '../options/not-offered';
 import { parseNumber } from './number-text';
 import { Refusal } from './refusal';
 
@@ -21,14 +20,21 @@ export interface Options {
   alStripes?: bigint;
   /** In units of 4 KiB, truncated. */
   alStripeSize4k?: bigint;
-  initializeBitmap: BitmapMode;
+  initializeBitmap?: BitmapMode;
   /** As typed: it is checked later. */
   bitmapBlockSize?: { readonly text: string; readonly value: bigint };
   effectiveSize?: bigint;
   diskfulPeers?: number;
-  /** Masks of what convert-dump keeps. */
+  /** Masks of the bitmap slots to keep, by their owners or by their numbers. */
   peers?: number;
   bitmapSlots?: number;
+  maxPeers?: number;
+  /** Of cbt-dump. */
+  mode?: 'dirty' | 'zero';
+  startOffset?: number;
+  maxExtents?: number;
+  dataDevice?: string;
+  thinDump?: string;
   outputFormat?: OutputFormat;
   initialCurrentUuid?: string;
   consistent: boolean;
@@ -99,6 +105,12 @@ const RULES: ReadonlyMap<string, OptionRule> = new Map([
   ['var-lib-drbd', valued((o, text) => (o.varLibDrbd = text))],
   ['peers', valued((o, text) => (o.peers = parseNodeList(text)))],
   ['bitmap-slots', valued((o, text) => (o.bitmapSlots = parseNodeList(text)))],
+  ['max-peers', valued(setMaxPeers)],
+  ['start-offset', valued((o, text) => (o.startOffset = Number(parseNumber(text))))],
+  ['max-extents', valued((o, text) => (o.maxExtents = Number(parseNumber(text))))],
+  ['mode', valued(setMode)],
+  ['thin-dump', valued((o, text) => (o.thinDump = text))],
+  ['data-device', valued((o, text) => (o.dataDevice = text))],
   ['json', flag((o) => (o.json = true))],
 ]);
 /** Long names. */
@@ -123,6 +135,17 @@ function setBitmapMode(options: Options, text: string): void {
       `invalid initialize-bitmap mode "${text}", should be one of ${BITMAP_MODES.join('|')}\n`,
     );
   options.initializeBitmap = mode;
+}
+
+function setMaxPeers(options: Options, text: string): void {
+  options.maxPeers = Number(parseNumber(text));
+  if (options.maxPeers < 1 || options.maxPeers > 32)
+    throw new Refusal(20, '--max-peers: out of range (1 to 32)\n');
+}
+
+function setMode(options: Options, text: string): void {
+  if (text !== 'dirty' && text !== 'zero') throw new Refusal(20, `--mode: dirty or zero, not "${text}"\n`);
+  options.mode = text;
 }
 
 function setOutputFormat(options: Options, text: string): void {
@@ -158,7 +181,6 @@ export function parseCommandLine(argv: readonly string[], programName: string): 
     ignoreSanityChecks: false,
     dryRun: false,
     json: false,
-    initializeBitmap: 'automatic',
     consistent: false,
     uptodate: false,
     peersOutdated: false,
@@ -167,8 +189,7 @@ export function parseCommandLine(argv: readonly string[], programName: string): 
   if (argv.length < 3) throw new UsageError('');
   const scan = scanOptions(argv, { program: programName, long: () => TABLE, short: TABLE });
   for (const option of scan.options) {
-    if (option.kind === 'bad')
-      throw new UsageError(`${whyNotOffered(programName, argv) ?? option.message}\n`);
+    if (option.kind === 'bad') throw new UsageError(`${option.message}\n`);
     RULES.get(option.name)?.set(options, option.value ?? '');
   }
   return { options, words: scan.operands, reordered: scan.reordered };

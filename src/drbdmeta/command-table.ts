@@ -6,7 +6,8 @@ import { type Tool } from './tool';
 
 export interface CommandRule {
   readonly modifies: boolean;
-  readonly nodeId: boolean;
+  /** Whether it needs --node-id. */
+  readonly nodeId: boolean | 'optional';
   /** Arguments after the command that are used; more are noticed. */
   readonly maxArguments: number | 'by-format';
   readonly run: (tool: Tool) => number | Promise<number>;
@@ -18,6 +19,7 @@ const modifying = { ...plain, modifies: true } as const;
 const identifiers = (): typeof import('./generation-identifiers') => require('./generation-identifiers');
 const flags = (): typeof import('./state-commands') => require('./state-commands');
 const superblock = (): typeof import('./dump-superblock') => require('./dump-superblock');
+const changes = (): typeof import('./cbt-dump') => require('./cbt-dump');
 const convert = (): typeof import('./convert-dump') => require('./convert-dump');
 const restore = (): typeof import('./restore-md') => require('./restore-md');
 
@@ -26,6 +28,7 @@ export const COMMANDS: ReadonlyMap<string, CommandRule> = new Map<string, Comman
   ['show-gi', { ...plain, nodeId: true, run: (tool) => identifiers().showGi(tool) }],
   ['set-gi', { ...modifying, nodeId: true, maxArguments: 1, run: (tool) => identifiers().setGi(tool) }],
   ['dump-md', { ...plain, run: (tool) => lazyDump().dumpMd(tool) }],
+  ['cbt-dump', { ...plain, run: (tool) => changes().cbtDump(tool) }],
   ['dump-superblock', { ...plain, run: (tool) => superblock().dumpSuperblock(tool) }],
   ['hexdump-superblock', { ...plain, run: (tool) => superblock().hexdumpSuperblock(tool) }],
   ['restore-md', { ...modifying, maxArguments: 1, run: (tool) => restore().restoreMd(tool) }],
@@ -39,7 +42,7 @@ export const COMMANDS: ReadonlyMap<string, CommandRule> = new Map<string, Comman
   ['check-resize', { ...modifying, run: (tool) => lazyMove().checkResize(tool) }],
   ['create-md', { ...modifying, maxArguments: 'by-format', run: (tool) => lazyCreate().createMd(tool) }],
   ['forget-peer', { ...modifying, nodeId: true, run: (tool) => flags().forgetPeer(tool) }],
-  ['repair-md', { ...modifying, run: (tool) => lazyRepair().repairMd(tool) }],
+  ['repair-md', { ...modifying, nodeId: 'optional', run: (tool) => lazyRepair().repairMd(tool) }],
   ['read-dev-uuid', { ...plain, run: (tool) => flags().readDevUuid(tool) }],
   ['write-dev-uuid', { ...modifying, maxArguments: 1, run: (tool) => flags().writeDevUuid(tool) }],
 ]);

@@ -9,10 +9,11 @@ import { withOnlyPeer } from '../metadata/format-conversion';
 import { bitmapBytes } from '../metadata/layout';
 import { type Format, type MetaRecord } from '../metadata/meta-record';
 import { ScaledSlot } from '../metadata/scaled-slot';
-import { DEFAULT_BYTES_PER_BIT, MAX_PEERS } from '../metadata/superblock-flags';
+import { ownerOf } from '../metadata/slot-owners';
 import { commentHeader } from './dump-md';
 import { checkGeometry, openSource, parse } from './restore-md';
-import { refuse, type Tool } from './tool';
+import { droppedBitsText, slotForV08, slotText } from './slot-for-v08';
+import { bytesOut, refuse, type Tool } from './tool';
 
 /** The converted bitmaps are held in memory: this is enough for 128 TiB with one peer. */
 const MOST_BYTES = 2 ** 32;
@@ -34,10 +35,7 @@ export function convertDump(tool: Tool): number {
   try {
     parse(source.pull, {
       version: (name) => (from = sourceFormat(tool, name)),
-      start: ({ bmMaxPeers }) => {
-        if (bmMaxPeers < 1 || bmMaxPeers > MAX_PEERS)
-          refuse(10, `max-peers ${bmMaxPeers} not in allowed range 1 .. 31.\n`);
-      },
+      start: () => undefined,
       header: (record) => void (conversion = begin(tool, from, record)),
       run: (slot, count, high, low) => {
         const kept = conversion?.kept.get(slot);
@@ -56,31 +54,26 @@ export function convertDump(tool: Tool): number {
 }
 
 function sourceFormat({ format, options }: Tool, name: string): Format {
+  if (!/^v0[6-9]$/.test(name)) refuse(10, `dump is '${name}', which is no meta data format I know.\n`);
   if (name === 'v09' && format === 'v08') return name;
   if (name !== format || format === 'v06')
     refuse(
       10,
-      `A '${name}' dump cannot be converted to '${format}'. A dump keeps its format, or goes from 'v09' to 'v08'.\n`,
+      `Refusing to convert a '${name}' dump to '${format}'.\n` +
+        "convert-dump writes the format of the dump it reads, or converts 'v09' to 'v08'.\n",
     );
   if (options.peers || options.bitmapSlots)
     refuse(
       10,
-      "--peers and --bitmap-slots only apply from 'v09' to 'v08': otherwise all bitmap slots are kept.\n",
+      'convert-dump: --peers and --bitmap-slots say which bitmap slots\n' +
+        `to keep where the conversion drops some.  A '${name}' dump written as\n` +
+        `'${name}' keeps them all, so there is nothing to choose\n`,
     );
   return format;
 }
 
-const ownerOf = ({ peers }: MetaRecord, slot: number): number =>
-  peers.findIndex(({ bitmapIndex }) => bitmapIndex === slot);
-function slotText(record: MetaRecord, slot: number): string {
-  const owner = ownerOf(record, slot);
-  return owner < 0
-    ? `bitmap slot ${slot}, which no peer owns`
-    : `bitmap slot ${slot} of peer node id ${owner}`;
-}
-
 function begin(tool: Tool, from: Format, source: MetaRecord): Conversion {
-  checkGeometry(source);
+  checkGeometry(from, source);
   for (const [node, { bitmapIndex }] of source.peers.entries())
     if (bitmapIndex >= source.bmMaxPeers)
       refuse(
@@ -93,11 +86,11 @@ function begin(tool: Tool, from: Format, source: MetaRecord): Conversion {
     bmBytesPerBit: Number(tool.options.bitmapBlockSize?.value ?? 0) || source.bmBytesPerBit,
   };
   if (from !== tool.format) {
-    slots = slotsForV08(tool, source);
-    const [slot] = slots;
+    const slot = slotForV08(tool, source, 'dump');
+    slots = slot === undefined ? [] : [slot];
     if (slot !== undefined && source.bmMaxPeers > 1) tool.io.stderr(`keeping ${slotText(source, slot)}\n`);
     const owner = slot === undefined ? undefined : source.peers[ownerOf(source, slot)];
-    record = { ...withOnlyPeer(source, owner), bmBytesPerBit: DEFAULT_BYTES_PER_BIT };
+    record = withOnlyPeer(source, owner);
   }
   const { effectiveSize, bmBytesPerBit, bmMaxPeers } = record;
   const bytes = bitmapBytes(effectiveSize, bmBytesPerBit, bmMaxPeers);
@@ -121,44 +114,21 @@ function begin(tool: Tool, from: Format, source: MetaRecord): Conversion {
   };
 }
 
-const bitsOf = (mask = 0): number[] => [...Array(32).keys()].filter((bit) => (mask >>> bit) & 1);
-
-/** One slot at most: the one that is named, or else the only one that a peer owns. */
-function slotsForV08({ options }: Tool, { peers, bmMaxPeers }: MetaRecord): number[] {
-  const named = bitsOf(options.bitmapSlots);
-  if (named.some((slot) => slot >= bmMaxPeers))
-    refuse(10, `--bitmap-slots: this dump has the slots 0 to ${bmMaxPeers - 1}\n`);
-  for (const node of bitsOf(options.peers)) {
-    const slot = peers[node]?.bitmapIndex ?? -1;
-    named.push(slot >= 0 ? slot : refuse(10, `--peers: peer node id ${node} has no bitmap slot\n`));
-  }
-  const slots =
-    named.length > 0 ? named : peers.map(({ bitmapIndex }) => bitmapIndex).filter((slot) => slot >= 0);
-  if (slots.length <= 1) return slots;
-  const owners = peers.flatMap(({ bitmapIndex }, node) =>
-    bitmapIndex < 0 ? [] : `  peer node id ${node} owns bitmap slot ${bitmapIndex}\n`,
-  );
-  return refuse(
-    10,
-    `v08 has one bitmap slot. Choose one with --peers or --bitmap-slots:\n${owners.join('')}`,
-  );
-}
-
 function reportLostBits(tool: Tool, { source, kept, lost }: Conversion): void {
-  for (const slot of lost) tool.io.stderr(`dropping the out-of-sync bits of ${slotText(source, slot)}\n`);
+  for (const slot of lost) tool.io.stderr(droppedBitsText(source, slot));
   if (lost.size > 0 && kept.size === 0)
     refuse(
       10,
-      'No peer owns a bitmap slot, so all out-of-sync bits would be lost. Choose a slot with --bitmap-slots.\n',
+      'No peer of this dump owns a bitmap slot, so there is nobody to\n' +
+        'attribute the out-of-sync bits to.  Name the slot to keep with\n' +
+        '--bitmap-slots.  "drbdmeta dump-md" shows what each slot tracks.\nConversion refused.\n',
     );
 }
 
 function print(tool: Tool, { record, kept }: Conversion): void {
   const { io, format } = tool;
   const { effectiveSize, bmBytesPerBit, bmMaxPeers } = record;
-  const writer = new DumpWriter(
-    io.stdoutBytes ?? ((bytes) => io.stdout(Buffer.from(bytes).toString('latin1'))),
-  );
+  const writer = new DumpWriter(bytesOut(io));
   const bytes = bitmapBytes(effectiveSize, bmBytesPerBit, bmMaxPeers);
   writer.text(
     `${commentHeader(tool)}version "${format}";\n\n${format === 'v09' ? `max-peers ${bmMaxPeers};\n\n` : ''}`,
@@ -169,8 +139,7 @@ function print(tool: Tool, { record, kept }: Conversion): void {
   const step = wordsPerBuffer(bmMaxPeers);
   for (let slot = 0; slot < bmMaxPeers; slot++) {
     const total = wordsOfSlot(bytes, slot, bmMaxPeers);
-    writer.text(format === 'v09' ? `bitmap[${slot}] ` : 'bm ');
-    const printer = new BitmapSlotPrinter(writer, total, bmMaxPeers, true);
+    const printer = new BitmapSlotPrinter(writer, total, bmMaxPeers, format === 'v09' ? slot : undefined);
     for (let at = 0; at < total; at += step)
       printer.segment({
         length: Math.min(step, total - at),
@@ -178,7 +147,6 @@ function print(tool: Tool, { record, kept }: Conversion): void {
         value: 0,
       });
     printer.end();
-    writer.text(`# bits-set${format === 'v09' ? `[${slot}]` : ''} ${printer.bitsSet};\n`);
   }
   writer.end();
 }

@@ -2,7 +2,6 @@
  * create-md (metadata.md 9.1): new meta data, or the conversion of what is there.
  */
 import { initializedActivityLog } from '../metadata/activity-log';
-import { convertRecord } from '../metadata/format-conversion';
 import {
   bitmapBytes,
   INDEX_INTERNAL,
@@ -10,10 +9,10 @@ import {
   superblockByte,
   type Layout,
 } from '../metadata/layout';
-import { decodeRecord, freshRecord, type Format, type MetaRecord } from '../metadata/meta-record';
+import { decodeRecord, freshRecord, type MetaRecord } from '../metadata/meta-record';
 import { isInternalIndex } from '../metadata/superblock-check';
 import { DEFAULT_BYTES_PER_BIT, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
-import { convertBitmap, requireRoomInV08 } from './convert-bitmap';
+import { type Found, planConversion, rewriteLogAndBitmap, withNewLog } from './convert-md';
 import { probeForData } from './data-probe';
 import { initializeBitmap } from './initialize-bitmap';
 import { initialIdentifiers } from './initial-identifiers';
@@ -28,12 +27,11 @@ import {
   writeSuperblock,
   type MetaData,
 } from './open-meta-data';
+import { requireFixedGeometry } from './room-for-data';
 import { confirm, refuse, type Tool } from './tool';
 
 /** What was found in place, for the questions. */
-interface Existing {
-  readonly format: Format;
-  readonly record: MetaRecord;
+interface Existing extends Found {
   readonly superblockByte: number;
   readonly flexible: boolean;
 }
@@ -47,7 +45,7 @@ export function createMd(tool: Tool): number {
   }
   const existing = findExisting(tool, md);
   const convert = existing !== undefined && decide(tool, existing);
-  if (convert) convertExisting(tool, md, existing, wanted.bmMaxPeers);
+  if (convert) convertExisting(tool, md, existing, wanted);
   else createFresh(tool, md, wanted, existing);
   return finish(tool, md, existing, convert);
 }
@@ -63,8 +61,7 @@ function wantedRecord(tool: Tool): MetaRecord {
   }
   const blockSize = Number(options.bitmapBlockSize?.value ?? 0n);
   record.bmBytesPerBit = blockSize === 0 ? DEFAULT_BYTES_PER_BIT : blockSize;
-  if (tool.index >= 0 && record.bmBytesPerBit !== DEFAULT_BYTES_PER_BIT)
-    refuse(10, 'bitmap-block-size must be 4k with indexed meta data\n');
+  requireFixedGeometry(tool, record);
   return record;
 }
 
@@ -96,7 +93,7 @@ function offerMove(tool: Tool, md: MetaData): number | undefined {
     refuse(20, 'Cannot move after offline resize and change AL-striping at the same time, yet.\n');
   if (tool.options.force || !confirm(tool, 'Move internal meta data from last-known position?\n'))
     return undefined;
-  probeForData(tool, md.device, layoutOf(tool, md.record, md.device.size));
+  probeForData(tool, md.device, md.record);
   const status = moveMetaData(tool, md);
   closeMetaData(tool, md);
   return status;
@@ -202,15 +199,14 @@ function setLayout(tool: Tool, md: MetaData, record: MetaRecord): Layout {
   return md.layout;
 }
 
-function convertExisting(tool: Tool, md: MetaData, existing: Existing, maxPeers: number): void {
-  if (existing.format === 'v09' && tool.format === 'v08') requireRoomInV08(tool, existing.record);
-  const { record, remarks } = convertRecord(existing.record, existing.format, tool.format);
-  for (const remark of remarks) tool.io.stdout(remark);
-  const layout = setLayout(tool, md, record);
-  if (tool.format === 'v09' && maxPeers !== 1)
-    tool.io.stdout(`Warning: setting max_peers to 1 instead of ${maxPeers}\n\n`);
-  probeForData(tool, md.device, layout);
-  convertBitmap(tool, md, existing.record, existing.format);
+function convertExisting(tool: Tool, md: MetaData, existing: Existing, wanted: MetaRecord): void {
+  let plan = planConversion(tool, md, existing);
+  if (tool.format === 'v09' && wanted.bmMaxPeers !== 1)
+    tool.io.stdout(`Warning: setting max_peers to 1 instead of ${wanted.bmMaxPeers}\n\n`);
+  if (stripesGiven(tool) && !sameStripes(tool, plan.record)) plan = withNewLog(tool, md, plan, wanted);
+  setLayout(tool, md, plan.record);
+  probeForData(tool, md.device, plan.record);
+  rewriteLogAndBitmap(tool, md, plan);
 }
 
 function createFresh(tool: Tool, md: MetaData, record: MetaRecord, existing: Existing | undefined): void {
@@ -223,12 +219,12 @@ function createFresh(tool: Tool, md: MetaData, record: MetaRecord, existing: Exi
     refuse(10, `${tool.deviceName} is only ${md.device.size} bytes. That's not enough.\n`);
   if (layout.bitmapAreaBytes > 2 ** 35 * record.bmMaxPeers)
     refuse(10, 'Bitmap for that device got too large.\n');
-  probeForData(tool, md.device, layout);
+  probeForData(tool, md.device, record);
   if (existing !== undefined) invalidateBefore(md, existing.superblockByte);
   tool.io.stdout('initializing activity log\n');
   const log = tool.format === 'v07' ? new Uint8Array(layout.alBytes) : initializedActivityLog(record);
   md.device.write('md_initialize_common:AL', log, layout.alByte);
-  initializeBitmap(tool, md.device, layout.bitmapByte, layout.bitmapAreaBytes);
+  initializeBitmap(tool, md);
   md.device.flush();
 }
 

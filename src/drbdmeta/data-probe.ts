@@ -5,8 +5,10 @@ import { runNow } from '../program/run-to-end';
 import { dataExtent, hasText, HEAD_BYTES, SWAP_PAGE_SIZES } from '../metadata/data-extent';
 import { viewOf } from '../metadata/field-table';
 import { isExternalIndex } from '../metadata/superblock-check';
-import { type Layout } from '../metadata/layout';
+import { type MetaRecord } from '../metadata/meta-record';
 import { type MetaDevice } from './meta-device';
+import { layoutOf } from './open-meta-data';
+import { missingBytes } from './room-for-data';
 import { confirm, refuse, type Tool } from './tool';
 
 const SOME_DATA = 'some data';
@@ -18,7 +20,8 @@ interface Finding {
 }
 
 /** Asks or refuses (status 40, or 1 for a "no") if there is anything in the first 69632 bytes, or blkid(8) finds something. */
-export function probeForData(tool: Tool, device: MetaDevice, layout: Layout): void {
+export function probeForData(tool: Tool, device: MetaDevice, record: Readonly<MetaRecord>): void {
+  const layout = layoutOf(tool, record, device.size);
   const bytes = new Uint8Array(HEAD_BYTES);
   device.read('check_for_existing_data', bytes, 0);
   // md and others have their superblock at the end. With --force there would be no question anyway.
@@ -50,7 +53,8 @@ export function probeForData(tool: Tool, device: MetaDevice, layout: Layout): vo
     return overrideOrRefuse(tool, options.ignoreSanityChecks);
   }
   if (finding.usedKib > usableKib) {
-    io.stdout(`\n${TRUNCATED}${ADVICE}Operation refused.\n\n`);
+    const growth = missingBytes(tool, record, device.size, finding.usedKib * 2) / 1024;
+    io.stdout(`\n${TRUNCATED}${advice(tool, finding.usedKib - usableKib, growth)}Operation refused.\n\n`);
     refuse(40);
   }
   io.stdout(
@@ -61,7 +65,7 @@ export function probeForData(tool: Tool, device: MetaDevice, layout: Layout): vo
 }
 
 /** After `probeForData`, for a layout that has grown since. Silent unless it refuses. */
-export function refuseToCutOffData(tool: Tool, device: MetaDevice, layout: Layout): void {
+export function refuseToCutOffData(tool: Tool, device: MetaDevice, record: Readonly<MetaRecord>): void {
   if (isExternalIndex(tool.index)) return;
   const bytes = new Uint8Array(HEAD_BYTES);
   device.read('check_for_existing_data', bytes, 0);
@@ -69,15 +73,20 @@ export function refuseToCutOffData(tool: Tool, device: MetaDevice, layout: Layou
     ...tool,
     io: { ...tool.io, stdout: () => undefined, stderr: () => undefined },
   });
-  if (typeof usedKib === 'number' && usedKib > Math.floor(layout.usableSectors / 2))
-    probeForData(tool, device, layout);
+  if (
+    typeof usedKib === 'number' &&
+    usedKib > Math.floor(layoutOf(tool, record, device.size).usableSectors / 2)
+  )
+    probeForData(tool, device, record);
 }
 
 const TRUNCATED =
   'Device size would be truncated, which\nwould corrupt data and result in\n' +
   "'access beyond end of device' errors.\n";
-const ADVICE =
-  'You need to either\n   * use external meta data (recommended)\n   * shrink that filesystem first\n' +
+const advice = ({ deviceName }: Tool, excessKib: number, growthKib: number): string =>
+  'You need to either\n   * use external meta data (recommended)\n' +
+  `   * shrink that filesystem by at least ${excessKib} kB first\n` +
+  (growthKib > 0 ? `   * grow ${deviceName} by at least ${growthKib} kB\n` : '') +
   '   * zero out the device (destroy the filesystem)\n';
 
 function kib(value: number): string {

@@ -9,24 +9,20 @@ import { SegmentStore } from './segment-store';
 import { SlotReader } from './slot-reader';
 import { type Tool } from './tool';
 
-/** Writes every slot; returns the bits set in the last one. */
 export async function dumpBitmaps(
   tool: Tool,
   md: MetaData,
   writer: DumpWriter,
   areaBytes: number,
-): Promise<number> {
+): Promise<void> {
   const { bmMaxPeers: maxPeers } = md.record;
-  const name = (slot: number) => (tool.format === 'v09' ? `bitmap[${slot}] ` : 'bm ');
-  const printer = (slot: number): BitmapSlotPrinter => {
-    writer.text(name(slot));
-    return new BitmapSlotPrinter(
+  const printer = (slot: number): BitmapSlotPrinter =>
+    new BitmapSlotPrinter(
       writer,
       wordsOfSlot(areaBytes, slot, maxPeers),
       maxPeers,
-      slot === maxPeers - 1,
+      tool.format === 'v09' ? slot : undefined,
     );
-  };
   const reader = new SlotReader(md, areaBytes);
   const store = new SegmentStore(reader.memory);
   try {
@@ -41,7 +37,6 @@ export async function dumpBitmaps(
       store.replay(slot, (segment) => current.segment(segment));
       current.end();
     }
-    return current.bitsSet;
   } finally {
     store.close();
   }

@@ -2,6 +2,8 @@
  * dump-md --json: the dump as JSON, bitmaps as runs `[COUNT, "0xVALUE"]` of 64-bit values, slot after slot. `bitmaps` is
  * the last member but for "#meta", so that restore-md can read it as a stream.
  */
+import { bookmarkInUse } from '../metadata/bookmark';
+import { ownRows } from '../metadata/own-records';
 import { bitmapBytes } from '../metadata/layout';
 import { type SlotSegment } from '../metadata/dump-bitmap';
 import { hex32, hex64, type DumpWriter } from '../metadata/dump-writer';
@@ -57,6 +59,7 @@ function headerMembers(tool: Tool, record: Readonly<MetaRecord>, unclean: boolea
         'current-uuid': hex64(record.currentUuid),
         flags: hex32(record.flags),
         members: hex64(record.members),
+        features: hex64(record.features),
         peers: record.peers.map((peer) => ({
           'bitmap-index': peer.bitmapIndex,
           'bitmap-uuid': hex64(peer.bitmapUuid),
@@ -64,9 +67,26 @@ function headerMembers(tool: Tool, record: Readonly<MetaRecord>, unclean: boolea
           flags: hex32(peer.flags),
         })),
         'history-uuids': record.historyUuids.map(hex64),
+        ...bookmarkOf(record),
+        'udrbd-bytes': ownRows(record),
         ...geometry(record),
       };
   }
+}
+
+function bookmarkOf(record: Readonly<MetaRecord>): Record<string, unknown> {
+  const bookmark = bookmarkInUse(record);
+  if (bookmark === undefined) return {};
+  return {
+    'cbt-bookmark': {
+      id: hex64(bookmark.id),
+      'bitmap-uuid': hex64(bookmark.bitmapUuid),
+      'bitmap-dagtag': hex64(bookmark.bitmapDagtag),
+      since: Number(BigInt.asIntN(64, bookmark.since)),
+      flags: hex32(bookmark.flags),
+      'bitmap-index': bookmark.bitmapIndex,
+    },
+  };
 }
 
 function geometry(record: Readonly<MetaRecord>): Record<string, unknown> {

@@ -10,8 +10,7 @@ import { dumpActivityLog } from './dump-activity-log';
 import { dumpBitmaps } from './dump-bitmaps';
 import { noMetaDataText } from './dump-superblock';
 import { closeMetaData, openMetaData, type MetaData } from './open-meta-data';
-import { type Tool } from './tool';
-import { decodeKernelFeatures } from '../metadata/kernel-features';
+import { bytesOut, type Tool } from './tool';
 
 export async function dumpMd(tool: Tool): Promise<number> {
   const md = openMetaData(tool);
@@ -28,8 +27,7 @@ async function dump(tool: Tool, md: MetaData): Promise<number> {
   }
   const unclean = isUnclean(tool, md);
   if (unclean && !allowUnclean(tool)) return -1;
-  const write = io.stdoutBytes ?? ((bytes: Uint8Array) => io.stdout(Buffer.from(bytes).toString('latin1')));
-  const writer = new DumpWriter(write);
+  const writer = new DumpWriter(bytesOut(io));
   if (options.json) {
     const { dumpJson }: typeof import('./dump-json') = require('./dump-json');
     await dumpJson(tool, md, writer, unclean);
@@ -66,14 +64,11 @@ async function dumpText(tool: Tool, md: MetaData, writer: DumpWriter, unclean: b
   };
   writer.text(commentHeader(tool));
   writer.text(dumpPreamble(tool.format, record, place, unclean));
-  writer.text(
-    dumpBody(tool.format, { ...record, ...(tool.format === 'v09' && decodeKernelFeatures(md.raw)) }),
-  );
+  writer.text(dumpBody(tool.format, record));
   if (tool.format === 'v06') return;
   const bytes = bitmapBytes(record.effectiveSize, record.bmBytesPerBit, record.bmMaxPeers);
   writer.text(`# bm-bytes ${bytes};\n`);
-  const bitsSet = await dumpBitmaps(tool, md, writer, bytes);
-  writer.text(`# bits-set ${bitsSet % 2 ** 32};\n`);
+  await dumpBitmaps(tool, md, writer, bytes);
   if (tool.options.verbose >= 10) dumpActivityLog(tool, md, writer);
 }
 

@@ -93,6 +93,7 @@ function fieldsOf(format: Format, node: number): readonly Field[] {
         ...[AL_CLEAN, AL_DISABLED, PRIMARY_LOST_QUORUM].map(deviceFlag),
         ...[PeerFlag.CONNECTED, PeerFlag.OUTDATED, PeerFlag.FENCING].map((bit) => peerFlag(node, bit)),
         ...[PeerFlag.FULL_SYNC, PeerFlag.DEVICE_SEEN].map((bit) => peerFlag(node, bit)),
+        ...[PeerFlag.DIVERGENCE_BITMAP, PeerFlag.BITMAP_AUTHORITATIVE].map((bit) => peerFlag(node, bit)),
       ];
   }
 }

@@ -33,9 +33,9 @@ export class Handover {
   }
 
   /** False if it cannot be left: the caller closes it. */
-  leave({ minor, format, deviceName, index, options }: Tool, { device, ...md }: MetaData): boolean {
+  leave({ minor, format, deviceName, index, options, modifies }: Tool, { device, ...md }: MetaData): boolean {
     if (this.left !== undefined || md.found !== 'valid' || device.changed) return false;
-    if (md.superblockWritten || options.verbose > 0 || options.dryRun) return false;
+    if (md.superblockWritten || options.verbose > 0 || options.dryRun || !modifies) return false;
     const { store, shownFd, area } = device;
     this.left = { minor, format, deviceName, index, md, store, shownFd, area };
     return true;

@@ -10,19 +10,21 @@ export const DRAWING_HEAD = `
        V               V                 V         V
 `;
 
-export const DRAWING_09 = `                                                                    ^ ^ ^ ^ ^ ^ ^ ^ ^ ^ ^ ^
-                                      -<  Data consistency flag  >--+ | | | | | | | | | | |
-                             -<  Data was/is currently up-to-date  >--+ | | | | | | | | | |
-                                  -<  Node was/is currently primary  >--+ | | | | | | | | |
- -<  This node was a crashed primary, and has not seen its peer since  >--+ | | | | | | | |
-             -<  The activity-log was applied, the disk can be attached  >--+ | | | | | | |
-        -<  The activity-log was disabled, peer is completely out of sync  >--+ | | | | | |
-                              -<  This node was primary when it lost quorum  >--+ | | | | |
-                                          -<  Node was/is currently connected  >--+ | | | |
-                              -<  The peer's disk was out-dated or inconsistent  >--+ | | |
-                                 -<   A fence policy other the dont-care was used  >--+ | |
-                  -<  Node was in the progress of marking all blocks as out of sync  >--+ |
-                     -<  At least once we saw this node with a backing device attached >--+
+export const DRAWING_09 = `                                                                    ^ ^ ^ ^ ^ ^ ^ ^ ^ ^ ^ ^ ^ ^
+                                      -<  Data consistency flag  >--+ | | | | | | | | | | | | |
+                             -<  Data was/is currently up-to-date  >--+ | | | | | | | | | | | |
+                                  -<  Node was/is currently primary  >--+ | | | | | | | | | | |
+ -<  This node was a crashed primary, and has not seen its peer since  >--+ | | | | | | | | | |
+             -<  The activity-log was applied, the disk can be attached  >--+ | | | | | | | | |
+        -<  The activity-log was disabled, peer is completely out of sync  >--+ | | | | | | | |
+                              -<  This node was primary when it lost quorum  >--+ | | | | | | |
+                                          -<  Node was/is currently connected  >--+ | | | | | |
+                              -<  The peer's disk was out-dated or inconsistent  >--+ | | | | |
+                                 -<   A fence policy other the dont-care was used  >--+ | | | |
+                  -<  Node was in the progress of marking all blocks as out of sync  >--+ | | |
+                     -<  At least once we saw this node with a backing device attached >--+ | |
+              -<  The bitmap fully records the divergence from its base data generation  >--+ |
+                              -<  The out-of-sync bits were set for blocks the peer lacks  >--+
 
 `;
 

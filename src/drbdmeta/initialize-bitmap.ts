@@ -7,6 +7,7 @@ import { type BitmapMode } from './command-line';
 import { type MetaDevice } from './meta-device';
 import { sizeText } from './number-text';
 import { refuse, type Tool } from './tool';
+import { type MetaData } from './open-meta-data';
 
 const ZEROOUT_STEP = 2 ** 30;
 const WRITE_STEP = 2 ** 25;
@@ -14,14 +15,14 @@ const WRITE_STEP = 2 ** 25;
 const HOLE_FROM = 2 ** 22;
 const LABEL = 'md_initialize_common:BM';
 
-/** Announces and does it. Refuses with status 10 in mode zeroout if the device cannot. */
-export function initializeBitmap(tool: Tool, device: MetaDevice, offset: number, length: number): void {
-  const mode = tool.options.initializeBitmap;
-  if (mode === 'skip') {
-    tool.io.stderr('SKIPPED initializing bitmap area\n');
-    return;
-  }
-  const what = `initializing bitmap (${sizeText(Math.floor(length / 1024))}) to all`;
+/** Announces and does it. Refuses with status 10 in mode zeroout if the device cannot. `ofConversion`: the mode that a conversion needs. */
+export function initializeBitmap(tool: Tool, { device, layout }: MetaData, ofConversion?: BitmapMode): void {
+  const mode = tool.options.initializeBitmap ?? ofConversion ?? 'automatic';
+  const { bitmapByte: offset, bitmapAreaBytes: length } = layout;
+  const name = ofConversion === undefined ? 'bitmap' : 'the new bitmap';
+  if (mode === 'skip') return tool.io.stderr(`SKIPPED initializing ${name} area\n`);
+  const sized = `${name} (${sizeText(Math.floor(length / 1024))})`;
+  const what = `initializing ${sized} to all`;
   if (mode === 'automatic' || mode === 'zeroout') {
     tool.io.stderr(`${what} zero\n`);
     if (zeroOut(tool, device, offset, length)) return;
@@ -32,8 +33,10 @@ export function initializeBitmap(tool: Tool, device: MetaDevice, offset: number,
     }
     if (mode === 'zeroout') refuse(10, 'fast zero-out failed, fallback disabled\n');
   }
-  tool.io.stderr(`${what} ${mode === 'set-all' ? 'set' : 'zero'} using pwrite\n`);
-  fill(tool, device, offset, length, mode);
+  if (mode === 'set-all' && ofConversion !== undefined)
+    tool.io.stderr(`marking the whole device out-of-sync in ${sized}\n`);
+  else tool.io.stderr(`${what} ${mode === 'set-all' ? 'set' : 'zero'} using pwrite\n`);
+  fillBitmap(tool, device, offset, length, mode);
 }
 
 function zeroOut(tool: Tool, device: MetaDevice, offset: number, length: number): boolean {
@@ -51,7 +54,13 @@ function zeroOut(tool: Tool, device: MetaDevice, offset: number, length: number)
   return true;
 }
 
-function fill(tool: Tool, device: MetaDevice, offset: number, length: number, mode: BitmapMode): void {
+export function fillBitmap(
+  tool: Tool,
+  device: MetaDevice,
+  offset: number,
+  length: number,
+  mode: BitmapMode,
+): void {
   const zero = mode !== 'set-all';
   const hole = zero && !tool.options.dryRun && length >= HOLE_FROM && device.store.punchHole(offset, length);
   if (hole) device.markDirty();

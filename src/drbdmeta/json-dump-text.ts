@@ -1,6 +1,7 @@
 /*
  * A JSON dump (dump-md --json) as dump text, so that restore-md has one grammar and one set of checks.
  */
+import { OWN_ROW_COMMENT } from '../metadata/own-records';
 import { JsonScanner, JsonSyntaxError } from './json-scanner';
 
 /** Text stays as it is; a dump that begins with `{` is translated piece by piece. Errors go to `fail`. */
@@ -85,8 +86,13 @@ function headerText(header: Header, scanner: JsonScanner): string {
   if (version === 'v08') lines.push(`uuid { ${words('uuids', 4)} flags ${word(header, 'flags', scanner)}; }`);
   if (version === 'v09') {
     ['max-peers', 'node-id', 'current-uuid', 'flags', 'members'].forEach(take);
-    list(header, 'peers', 32, scanner).forEach((peer, node) => lines.push(peerText(peer, node, scanner)));
+    if (header.has('features')) take('features');
+    for (const [node, peer] of list(header, 'peers', 32, scanner).entries())
+      lines.push(sectionText(`peer[${node}]`, peer, PEER_KEYS, scanner));
     lines.push(`history-uuids { ${words('history-uuids', 32)} }`);
+    if (header.has('cbt-bookmark'))
+      lines.push(sectionText('cbt-bookmark', header.get('cbt-bookmark'), BOOKMARK_KEYS, scanner));
+    lines.push(...ownLines(header.get('udrbd-bytes') ?? [], scanner));
   }
   if (version !== 'v06') take('la-size-sect');
   if (version === 'v08' || version === 'v09')
@@ -96,11 +102,19 @@ function headerText(header: Header, scanner: JsonScanner): string {
   return `${lines.join('\n')}\n`;
 }
 
-function peerText(peer: unknown, node: number, scanner: JsonScanner): string {
-  if (typeof peer !== 'object' || peer === null) return scanner.fail('a peer');
-  const members = new Map<string, unknown>(Object.entries(peer));
-  const keys = ['bitmap-index', 'bitmap-uuid', 'bitmap-dagtag', 'flags'];
-  return `peer[${node}] { ${keys.map((key) => `${key} ${word(members, key, scanner)};`).join(' ')} }`;
+const PEER_KEYS = ['bitmap-index', 'bitmap-uuid', 'bitmap-dagtag', 'flags'];
+const BOOKMARK_KEYS = ['id', 'bitmap-uuid', 'bitmap-dagtag', 'since', 'flags', 'bitmap-index'];
+
+function sectionText(name: string, value: unknown, keys: readonly string[], scanner: JsonScanner): string {
+  if (typeof value !== 'object' || value === null) return scanner.fail(`${name}: an object`);
+  const members = new Map<string, unknown>(Object.entries(value));
+  return `${name} { ${keys.map((key) => `${key} ${word(members, key, scanner)};`).join(' ')} }`;
+}
+
+function ownLines(rows: unknown, scanner: JsonScanner): readonly string[] {
+  const isRow = (row: unknown): row is string => typeof row === 'string' && !row.includes('\n');
+  if (!Array.isArray(rows) || !rows.every(isRow)) return scanner.fail('"udrbd-bytes": a list of lines');
+  return rows.map((row) => OWN_ROW_COMMENT + row);
 }
 
 function* bitmapText(header: Header, scanner: JsonScanner): Generator<string, void> {

@@ -79,7 +79,7 @@ function explainMarks(tool: Tool, md: MetaData, piece: Piece): void {
     const { start, end } = extentByteRange(extent, extent, bmBytesPerBit, bmMaxPeers);
     tool.io.stderr(
       `       !: ${String(i).padStart(4)}: ${String(extent).padStart(5)}: ` +
-        `memset(((char*)bm)+${start - piece.start}, 0xff, ${end - start})\n`,
+        `(char*)bm+[${start}..[${end}\n`,
     );
   });
 }

@@ -2,6 +2,7 @@
  * check-resize, and moving internal meta data to the end of a device that was resized while DRBD did not look
  * (metadata.md 14).
  */
+import { invalidated } from '../metadata/bookmark';
 import { bitmapBytes, INDEX_INTERNAL, type Layout } from '../metadata/layout';
 import { encodeRecord, type MetaRecord } from '../metadata/meta-record';
 import { isExternalIndex } from '../metadata/superblock-check';
@@ -92,6 +93,7 @@ function writeCautious(tool: Tool, md: MetaData, next: Layout): void {
   const flags = ((md.record.flags & ~DeviceFlag.PRIMARY_IND) | DeviceFlag.AL_CLEAN) >>> 0;
   const cautious: MetaRecord = {
     ...md.record,
+    ...invalidated(md.record),
     flags: tool.format === 'v08' ? (flags | DeviceFlag.FULL_SYNC) >>> 0 : flags,
     mdSizeSect: next.mdSizeSect,
     alOffset: next.alOffset,

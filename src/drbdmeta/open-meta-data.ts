@@ -22,7 +22,6 @@ import { findDefect, isExternalIndex, isTooLargeDevice } from '../metadata/super
 import { SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
 import { DiskInUse, openBlockStore, type BlockStore, type OpenFlags } from './block-store';
 import { hexDump } from './hex-dump';
-import { freeTrackingSlot } from './free-slot';
 import { deleteLastKnown, loadLastKnown, saveLastKnown, type LastKnown } from './last-known-size';
 import { MetaDevice } from './meta-device';
 import { errorCode, errorText } from '../program/system-error';
@@ -79,11 +78,16 @@ function lockOf({ index, modifies, host }: Tool): OpenFlags['lock'] {
 function tryOpen(tool: Tool, exclusive: boolean, direct: boolean): BlockStore {
   if (tool.reached !== undefined) return (tool.store = tool.reached);
   const open = tool.io.openStore ?? openBlockStore;
-  return (tool.store = open(tool.deviceName, { exclusive, direct, lock: lockOf(tool) }));
+  return (tool.store = open(tool.deviceName, {
+    exclusive,
+    direct,
+    readOnly: !tool.modifies,
+    lock: lockOf(tool),
+  }));
 }
 
 function openStore(tool: Tool): BlockStore {
-  let exclusive = tool.index < 0;
+  let exclusive = tool.index < 0 && tool.modifies;
   let direct = true;
   for (;;) {
     try {
@@ -248,7 +252,6 @@ function accept(
 ): MetaData {
   device.area = areaOf(layout);
   clipSize(tool, record, layout.usableSectors);
-  if (tool.modifies && tool.format === 'v09') freeTrackingSlot({ device, layout, record }, raw);
   return { device, found, record, layout, raw, lastKnown, superblockWritten: false };
 }
 

@@ -1,11 +1,14 @@
 /*
- * repair-md (metadata.md 9.10): moves meta data of a resized device, makes the day-0 UUIDs agree.
+ * repair-md (metadata.md 9.10): moves meta data of a resized device, clears bits past its end, and makes the bitmap UUIDs
+ * of the entries without a peer agree.
  */
 import { hex64 } from '../metadata/dump-writer';
 import { type MetaRecord } from '../metadata/meta-record';
-import { daySlots } from './day-zero';
+import { clearSurplusBits } from './bitmap-rows';
+import { bareUuid, dayZeroEntry, unusedEntries } from './day-zero';
+import { timeKeeperOf } from './keep-file-time';
 import { moveMetaData } from './move-meta-data';
-import { closeMetaData, openMetaData, writeSuperblock } from './open-meta-data';
+import { closeMetaData, openMetaData, writeSuperblock, type MetaData } from './open-meta-data';
 import { type Tool } from './tool';
 
 export function repairMd(tool: Tool): number {
@@ -21,34 +24,56 @@ export function repairMd(tool: Tool): number {
     closeMetaData(tool, md);
     return -1;
   }
-  const repaired = tool.format === 'v09' ? repairDayZero(tool, md.record) : 0;
-  let status = 0;
-  if (repaired > 0 && tool.options.dryRun) status = -1;
-  else if (repaired > 0) {
-    tool.io.stderr('Repairing metadata\n');
-    if (!writeSuperblock(tool, md)) {
-      tool.io.stderr('update failed\n');
-      status = 1;
-    }
-  }
+  const putTimeBack = timeKeeperOf(tool.deviceName);
+  const status = tool.format === 'v09' ? repair(tool, md) : 0;
   closeMetaData(tool, md);
+  putTimeBack();
   return status;
 }
 
-/** Returns how many slots differed. */
-function repairDayZero(tool: Tool, record: MetaRecord): number {
-  const slots = daySlots(record);
-  const expected = record.peers[slots.at(-1) ?? -1]?.bitmapUuid;
-  if (expected === undefined) return 0;
-  let repaired = 0;
-  for (const node of slots) {
-    const peer = record.peers[node];
-    if (peer === undefined || peer.bitmapUuid === expected) continue;
-    tool.io.stderr(
-      `Peer slot ${node} has "day0" UUID ${hex64(peer.bitmapUuid)}, expected ${hex64(expected)}\n`,
-    );
-    peer.bitmapUuid = expected;
-    repaired++;
+function repair(tool: Tool, md: MetaData): number {
+  const { io, options } = tool;
+  const { record } = md;
+  const surplus = clearSurplusBits(tool, md);
+  if (surplus > 0)
+    io.stderr(`${options.dryRun ? 'Found' : 'Cleared'} ${surplus} bitmap bits past the device end\n`);
+  // Meta data have no node id before their first attach.
+  const ownId = record.nodeId === -1 ? (options.nodeId ?? -1) : record.nodeId;
+  const isChanged = [repairOwnEntry(tool, record, ownId), repairDayZero(tool, record, ownId)].includes(true);
+  if (options.dryRun) return isChanged || surplus > 0 ? -1 : 0;
+  if (!isChanged) return 0;
+  io.stderr('Repairing metadata\n');
+  if (writeSuperblock(tool, md)) return 0;
+  io.stderr('update failed\n');
+  return 1;
+}
+
+/** With a bitmap UUID for itself, the kernel module never finishes a resync as its source. */
+function repairOwnEntry({ io, options }: Tool, record: MetaRecord, ownId: number): boolean {
+  if ((options.nodeId ?? ownId) !== ownId) {
+    io.stderr(`Node id ${ownId} of the meta data differs from --node-id=${options.nodeId}\n`);
+    return false;
   }
-  return repaired;
+  const own = record.peers[ownId];
+  if (own === undefined || own.bitmapUuid === 0n) return false;
+  io.stderr(`Own peer slot ${ownId} has bitmap UUID ${hex64(own.bitmapUuid)}, expected 0\n`);
+  [own.bitmapUuid, own.bitmapDagtag] = [0n, 0n];
+  return true;
+}
+
+/** An entry with 0 stays: it gets its UUID with the next new current UUID. */
+function repairDayZero({ io }: Tool, record: MetaRecord, ownId: number): boolean {
+  const expected = dayZeroEntry(record, ownId);
+  if (expected === undefined || expected.bitmapUuid === 0n) return false;
+  const wrong = unusedEntries(record, ownId).filter(
+    (entry) => entry.bitmapUuid !== 0n && bareUuid(entry) !== bareUuid(expected),
+  );
+  for (const entry of wrong) {
+    const node = record.peers.indexOf(entry);
+    io.stderr(
+      `Peer slot ${node} has "day0" UUID ${hex64(entry.bitmapUuid)}, expected ${hex64(expected.bitmapUuid)}\n`,
+    );
+    [entry.bitmapUuid, entry.bitmapDagtag] = [expected.bitmapUuid, expected.bitmapDagtag];
+  }
+  return wrong.length > 0;
 }

@@ -3,13 +3,13 @@
  * broken in its last line changes nothing.
  */
 import fs from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { initializedActivityLog } from '../metadata/activity-log';
 import { parseDump, DumpSyntaxError } from '../metadata/dump-parser';
-import { bitmapWordsPerSlot } from '../metadata/bitmap-geometry';
 import { placeLayout } from '../metadata/layout';
 import { freshRecord, hasCounters, type Format, type MetaRecord } from '../metadata/meta-record';
 import { isExternalIndex, isLegalBytesPerBit } from '../metadata/superblock-check';
-import { DeviceFlag, MAX_PEERS } from '../metadata/superblock-flags';
+import { DEFAULT_BYTES_PER_BIT, DeviceFlag, MAX_PEERS } from '../metadata/superblock-flags';
 import { BitmapCollector } from './bitmap-collector';
 import { alignedBuffer } from './aligned-buffer';
 import { invalidateBefore } from './create-md';
@@ -26,7 +26,9 @@ import {
   type MetaData,
 } from './open-meta-data';
 import { confirm, refuse, type Tool } from './tool';
-import { freeSlotOfBookmark } from './free-slot';
+import { usedBytes } from './bitmap-rows';
+import { counted, requireFixedGeometry, requireRoomForData } from './room-for-data';
+import { planSlots } from './slot-plan';
 
 const READ_PIECE = 1 << 20;
 
@@ -51,10 +53,12 @@ export function verifyDump(tool: Tool): number {
   try {
     parse(source.pull, {
       version: (name) => checkVersion(tool, name),
-      start: checkMaxPeers,
+      start: () => undefined,
       header: (record) => {
         applyStripes(tool, record);
-        checkGeometry(record);
+        checkGeometry(tool.format, record);
+        requireFixedGeometry(tool, record);
+        planSlots(tool, record, record.bmMaxPeers);
         clipSize(tool, record, unopenedUsable(tool, record));
       },
       run: () => undefined,
@@ -74,32 +78,14 @@ function unopenedUsable(tool: Tool, record: Readonly<MetaRecord>): number {
 }
 
 function restore(tool: Tool, md: MetaData, pull: () => string | undefined): number {
-  const { io } = tool;
-  const oldPeers = md.found === 'none' ? -1 : md.record.bmMaxPeers;
   // After a resize the old superblock is not where the new one goes.
   const oldPlace = md.layout.superblockByte;
   let collector: BitmapCollector | undefined;
   try {
     parse(pull, {
       version: (name) => checkVersion(tool, name),
-      start: (record) => {
-        io.stderr('reinitializing\n');
-        checkMaxPeers(record);
-        if (isExternalIndex(tool.index) && tool.format === 'v09' && record.bmMaxPeers > oldPeers)
-          io.stdout(
-            'Meta data needs more space now, since max_peers\n' +
-              `is bigger than in existing meta_data. (${oldPeers} -> ${record.bmMaxPeers})\n`,
-          );
-        probeForData(tool, md.device, layoutOf(tool, record, md.device.size));
-      },
-      header: (record) => {
-        applyStripes(tool, record);
-        checkGeometry(record);
-        // Only now is the size of the activity log known.
-        refuseToCutOffData(tool, md.device, layoutOf(tool, record, md.device.size));
-        adopt(tool, md, record);
-        collector = new BitmapCollector(record.bmMaxPeers, md.layout.bitmapAreaBytes);
-      },
+      start: (dump) => announce(tool, md, withWantedSlots(tool, dump)),
+      header: (dump) => void (collector = takeHeader(tool, md, dump)),
       run: (slot, count, high, low) => collector?.run(slot, count, high, low),
       bitmapsRead: () => announceTruncation(tool, md, collector),
     });
@@ -108,6 +94,47 @@ function restore(tool: Tool, md: MetaData, pull: () => string | undefined): numb
   } finally {
     collector?.close();
   }
+}
+
+function withWantedSlots({ options, format }: Tool, dump: MetaRecord): MetaRecord {
+  const bmMaxPeers = (format === 'v09' ? options.maxPeers : undefined) ?? dump.bmMaxPeers;
+  if (bmMaxPeers > MAX_PEERS) refuse(10, `max-peers ${bmMaxPeers} not in allowed range 1 .. 31.\n`);
+  return { ...dump, bmMaxPeers };
+}
+
+function announce(tool: Tool, md: MetaData, record: MetaRecord): void {
+  const oldPeers = md.found === 'none' ? -1 : md.record.bmMaxPeers;
+  tool.io.stderr('reinitializing\n');
+  if (isExternalIndex(tool.index) && record.bmMaxPeers > oldPeers)
+    tool.io.stdout(
+      'Meta data needs more space now, since max_peers\n' +
+        `is bigger than in existing meta_data. (${oldPeers} -> ${record.bmMaxPeers})\n`,
+    );
+  probeForData(tool, md.device, record);
+}
+
+function takeHeader(tool: Tool, md: MetaData, dump: MetaRecord): BitmapCollector {
+  applyStripes(tool, dump);
+  checkGeometry(tool.format, dump);
+  requireFixedGeometry(tool, dump);
+  const plan = planSlots(tool, dump, withWantedSlots(tool, dump).bmMaxPeers);
+  const record = withWantedSlots(tool, dump);
+  const { bmMaxPeers, bmBytesPerBit } = record;
+  if (
+    tool.options.maxPeers !== undefined ||
+    (md.found !== 'none' && md.record.bmBytesPerBit !== bmBytesPerBit)
+  )
+    requireRoomForData(tool, record, md.device.size, {
+      subject: `A bitmap of ${counted(bmMaxPeers, 'slot')} at ${bmBytesPerBit} bytes per bit`,
+      verdict: 'Restore refused.',
+    });
+  // Only now is the size of the activity log known.
+  refuseToCutOffData(tool, md.device, record);
+  // A disk that has been used since the dump has changes that the dump's marker does not lead to.
+  if (md.found !== 'none' && !isDeepStrictEqual(md.record.changeMarker, record.changeMarker))
+    record.changeMarker = undefined;
+  adopt(tool, md, record);
+  return new BitmapCollector(bmMaxPeers, usedBytes(md), plan);
 }
 
 /** Turns a syntax error into the exit status. */
@@ -126,11 +153,6 @@ function checkVersion(tool: Tool, name: string): Format {
     : refuse(10, `dump is '${name}' you requested '${tool.format}'.\n`);
 }
 
-/** A number of slots that no superblock can have; the parser would wait for their bitmaps for ever. */
-export function checkMaxPeers(record: MetaRecord): void {
-  if (record.bmMaxPeers < 1) refuse(10, `max-peers ${record.bmMaxPeers} not in allowed range 1 .. 31.\n`);
-}
-
 function applyStripes(tool: Tool, record: MetaRecord): void {
   const { alStripes, alStripeSize4k } = tool.options;
   const stripes = Number(alStripes ?? BigInt(record.alStripes));
@@ -141,9 +163,11 @@ function applyStripes(tool: Tool, record: MetaRecord): void {
   record.alStripeSize4k = size;
 }
 
-export function checkGeometry(record: MetaRecord): void {
+export function checkGeometry(format: Format, record: MetaRecord): void {
   if (!isLegalBytesPerBit(record.bmBytesPerBit))
     refuse(10, 'Invalid value for bm-byte-per-bit: value must be a power-of-two in [4k .. 1M]\n');
+  if (format !== 'v09' && record.bmBytesPerBit !== DEFAULT_BYTES_PER_BIT)
+    refuse(10, `Invalid value for bm-byte-per-bit: '${format}' meta data supports only 4096\n`);
   const blocks = record.alStripes * record.alStripeSize4k;
   if (blocks > 8192) refuse(10, 'invalid (too large) al-stripe* settings\n');
   if (blocks < 8) refuse(10, 'invalid (too small) al-stripe* settings\n');
@@ -151,7 +175,7 @@ export function checkGeometry(record: MetaRecord): void {
 
 function adopt(tool: Tool, md: MetaData, record: MetaRecord): void {
   const { alNrExtents, magic } = freshRecord(tool.format, 1);
-  md.record = { ...record, alNrExtents, magic, bmMaxPeers: Math.min(record.bmMaxPeers, MAX_PEERS) };
+  md.record = { ...record, alNrExtents, magic };
   const computed = layoutOf(tool, md.record, md.device.size);
   md.layout = placeLayout(
     {
@@ -170,13 +194,11 @@ function adopt(tool: Tool, md: MetaData, record: MetaRecord): void {
   clipSize(tool, md.record, md.layout.usableSectors);
 }
 
-function byteCount(md: MetaData, collector: BitmapCollector | undefined): number {
-  const { effectiveSize, bmBytesPerBit } = md.record;
-  return collector?.byteCount(md.device.sectorSize, bitmapWordsPerSlot(effectiveSize, bmBytesPerBit)) ?? 0;
-}
+const byteCount = (md: MetaData, collector: BitmapCollector | undefined): number =>
+  collector?.byteCount(md.device.sectorSize) ?? 0;
 
 function announceTruncation(tool: Tool, md: MetaData, collector: BitmapCollector | undefined): void {
-  const room = md.layout.bitmapAreaBytes;
+  const room = usedBytes(md);
   const bytes = byteCount(md, collector);
   if (bytes > room)
     tool.io.stderr(
@@ -186,18 +208,13 @@ function announceTruncation(tool: Tool, md: MetaData, collector: BitmapCollector
 
 function write(tool: Tool, md: MetaData, collector: BitmapCollector | undefined): number {
   const { device, layout, record } = md;
-  const bytes = Math.min(byteCount(md, collector), layout.bitmapAreaBytes);
+  const bytes = Math.min(byteCount(md, collector), usedBytes(md));
   if (collector !== undefined && bytes > 0) {
     const buffer = alignedBuffer(Math.min(2 ** 25, bytes));
     const writer = new SparseWriter(tool, device, 'meta_restore_md');
     collector.interleave(bytes, buffer, (piece, at) => writer.write(piece, layout.bitmapByte + at));
     writer.end();
     device.flush();
-  }
-  if (record.bookmark !== undefined) {
-    freeSlotOfBookmark(md, record.bookmark.bitmapIndex);
-    device.flush();
-    tool.io.stderr('The bookmark of cbt-start is not restored: the next backup has to be a full one.\n');
   }
   // A dump has no activity log. If it was taken before apply-al, the log on the disk is the only one, and stays.
   if (!hasCounters(tool.format) && (record.flags & DeviceFlag.AL_CLEAN) !== 0)

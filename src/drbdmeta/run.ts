@@ -8,7 +8,6 @@ import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL, INDEX_V07_INTERNAL } from '../meta
 import { type Format } from '../metadata/meta-record';
 import { isLegalBytesPerBit } from '../metadata/superblock-check';
 import { majorOf, minorOf } from './block-store';
-import { whyNotOffered } from '../options/not-offered';
 import { parseCommandLine, UsageError, type CommandLine, type Options } from './command-line';
 import { COMMANDS, type CommandRule } from './command-table';
 import { refuseDiskOfDaemon } from './disk-of-daemon';
@@ -51,10 +50,7 @@ async function dispatch(line: CommandLine, io: DrbdmetaIo): Promise<number> {
   const host = io.host ?? realHost(io.env);
   const target = parseTarget(line.words, host);
   const rule = COMMANDS.get(target.command);
-  if (rule === undefined) {
-    const reason = whyNotOffered(io.programName, [target.command]) ?? `Unknown command '${target.command}'.`;
-    return refuse(20, `${reason}\n`);
-  }
+  if (rule === undefined) return refuse(20, `Unknown command '${target.command}'.\n`);
   const minor = minorOfWord(line.words[0] ?? '-');
   const { options, reordered } = line;
   const modifies = changesDisk(rule, target.command, options);
@@ -213,10 +209,7 @@ function checkOptions(tool: Tool, rule: CommandRule): void {
     options.diskfulPeers === undefined || creating,
     'The -D|--diskful-peers option is only allowed with create-md',
   );
-  only(
-    (options.peers ?? options.bitmapSlots) === undefined || command === 'convert-dump',
-    'The --peers and --bitmap-slots options are only allowed with convert-dump',
-  );
+  checkSlotOptions(tool);
   for (const name of uuidOptions(options)) {
     only(creating, `The --${name} option is only allowed with create-md`);
     only(format === 'v09', `--${name} is not supported with '${format}'`);
@@ -225,6 +218,24 @@ function checkOptions(tool: Tool, rule: CommandRule): void {
   only(blocks <= 8192n, 'invalid (too large) al-stripe* settings');
   only(blocks >= 8n, 'invalid (too small) al-stripe* settings');
   checkNodeId(tool, rule);
+}
+
+function checkSlotOptions({ options: { peers, bitmapSlots, maxPeers }, command }: Tool): void {
+  const [converts, restores] = [
+    command === 'create-md' || command === 'convert-dump',
+    command === 'restore-md',
+  ];
+  only(
+    !peers || converts || restores,
+    'The --peers option is only allowed with create-md, restore-md and convert-dump',
+  );
+  only(!bitmapSlots || converts, 'The --bitmap-slots option is only allowed with create-md and convert-dump');
+  only(maxPeers === undefined || restores, 'The --max-peers option is only allowed with restore-md');
+  only(
+    !peers || !restores || maxPeers !== undefined,
+    'restore-md: --peers says which bitmap slots to keep when\n--max-peers drops some.  Without it there is nothing to choose',
+  );
+  only(!peers || !bitmapSlots, 'Name either peers or bitmap slots to keep, not both');
 }
 
 /** Those that were given. */
@@ -255,6 +266,7 @@ function checkBitmapBlockSize(tool: Tool): void {
 
 function checkNodeId(tool: Tool, rule: CommandRule): void {
   const { options, command, format, io } = tool;
+  if (rule.nodeId === 'optional') return;
   if (!rule.nodeId) {
     only(options.nodeId === undefined, `The ${command} command does not accept the --node-id option`);
   } else if (format !== 'v09') {

@@ -99,7 +99,7 @@ export class SegmentStore {
   }
 }
 
-function openNameless(): number {
+export function openNameless(): number {
   const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdmeta-'));
   const name = path.join(folder, 'bitmap');
   const fd = fs.openSync(name, 'wx+', 0o600);

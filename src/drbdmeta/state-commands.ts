@@ -3,8 +3,9 @@
  */
 import { hasCounters, type MetaRecord } from '../metadata/meta-record';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../metadata/superblock-flags';
-import { daySlot } from './day-zero';
-import { freeSlot } from './free-slot';
+import { unusedSlots } from '../metadata/slot-owners';
+import { clearSurplusBits, copySlot } from './bitmap-rows';
+import { dayZeroEntry } from './day-zero';
 import { forgetVoter, isVoteFor, removeVotes, type Vote } from '../host-files/votes/vote-files';
 import { deleteLastKnown } from './last-known-size';
 import { noMetaDataText } from './dump-superblock';
@@ -150,9 +151,26 @@ export function forgetPeer(tool: Tool): number {
     if (tool.format !== 'v09' || peer === undefined) return refuse(10, `forget-peer needs v09 meta data\n`);
     if (tool.host.votesFolder !== undefined && !tool.options.dryRun)
       forgetVoter(tool.host.votesFolder, isVoteOf(tool, md), node, record.nodeId);
-    if (peer.bitmapIndex >= 0) freeSlot(md, peer.bitmapIndex);
-    const { bitmapUuid = 0n, bitmapDagtag = 0n } = record.peers[daySlot(record) ?? -1] ?? {};
+    const slot = peer.bitmapIndex;
+    const source = slot >= 0 && slot < record.bmMaxPeers ? fillFreedSlot(tool, md, slot) : undefined;
+    const { bitmapUuid = 0n, bitmapDagtag = 0n } = dayZeroEntry(record) ?? {};
     Object.assign(peer, { bitmapIndex: -1, flags: 0, bitmapUuid, bitmapDagtag });
-    return update(tool, md);
+    const status = update(tool, md);
+    // Until the superblock was written, the peer's own bits were still needed.
+    if (status === 0 && source !== undefined) copySlot(md, source, slot, false);
+    return status;
   });
+}
+
+/** An unused slot holds all changes since day 0. Returns the slot that they were taken from. */
+function fillFreedSlot(tool: Tool, md: MetaData, slot: number): number | undefined {
+  const [source] = unusedSlots(md.record);
+  tool.io.stderr(
+    source === undefined
+      ? `No day0 bitmap slot to copy: setting all bits of the freed slot ${slot}\n`
+      : `Copying day0 bitmap slot ${source} to the freed slot ${slot}\n`,
+  );
+  copySlot(md, source, slot, true);
+  if (source === undefined) clearSurplusBits(tool, md);
+  return source;
 }

@@ -75,3 +75,7 @@ export function confirm(tool: Tool, question: string, context = ''): boolean {
 export function refuse(status: number, message = ''): never {
   throw new Refusal(status, message);
 }
+
+/** Where large output goes. */
+export const bytesOut = (io: DrbdmetaIo): ((bytes: Uint8Array) => void) =>
+  io.stdoutBytes ?? ((bytes) => io.stdout(Buffer.from(bytes).toString('latin1')));

@@ -12,9 +12,10 @@ COMMANDS:
   get-gi --node-id {val} 
   show-gi --node-id {val} 
   dump-md 
+  cbt-dump [--mode={dirty,zero}] [--start-offset {val}] [--max-extents {val}] [--data-device {device}]
   dump-superblock [--output-format={binary,hex,json}]
   hexdump-superblock 
-  restore-md file
+  restore-md file [--max-peers {val}] [--peers {val}]
   verify-dump file
   convert-dump file [--peers {val}] [--bitmap-slots {val}] [--bitmap-block-size {val}]
   apply-al 
@@ -23,8 +24,8 @@ COMMANDS:
   invalidate 
   dstate 
   check-resize 
-  create-md [--effective-size {val}] [--diskful-peers {val}] [--peer-max-bio-size {val}] [--al-stripes {val}] [--al-stripe-size-kB {val}] [--bitmap-block-size {val}] {max_peers}
+  create-md [--effective-size {val}] [--diskful-peers {val}] [--peer-max-bio-size {val}] [--al-stripes {val}] [--al-stripe-size-kB {val}] [--bitmap-block-size {val}] [--peers {val}] [--bitmap-slots {val}] [--initialize-bitmap={automatic,zeroout,pwrite,set-all,skip}] [--initial-current-uuid={generate,val}] [--consistent] [--uptodate] [--peers-outdated] [--rotate-uuids] {max_peers}
   forget-peer --node-id {val} 
-  repair-md [--tentative]
+  repair-md [--node-id {val}] [--tentative]
 `;
 }

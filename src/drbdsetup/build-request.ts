@@ -4,9 +4,10 @@ import path from 'node:path';
 import { errorCode, errorText } from '../program/system-error';
 import { type ControlRequest } from '../contract/requests';
 import { MetaIndex } from '../contract/states';
+import { optionById } from '../options/catalogue';
 import { type CommandContext, plainNumber } from './context-arguments';
 import { CommandExit } from './io';
-import { asRecord, type OptionValues, type ParsedOptions } from './option-arguments';
+import { asRecord, optionValue, type OptionValues, type ParsedOptions } from './option-arguments';
 import { resolveAddress } from './path-address';
 
 export interface CommandInput {
@@ -45,6 +46,18 @@ function diskPath(text: string): string {
 function metaIndex(text: string): number {
   if (text === 'internal') return MetaIndex.FlexInternal;
   return text === 'flexible' ? MetaIndex.FlexExternal : plainNumber(text);
+}
+
+function bookmarkId(text: string): string {
+  const digits = /^(?:0x)?([0-9a-f]+)$/i.exec(text)?.[1];
+  if (digits === undefined || text.length > 16)
+    throw new CommandExit(20, `id: expected up to 16 hex digits, not '${text}'\n`);
+  return digits.toUpperCase().padStart(16, '0');
+}
+
+function discardsDisk({ plain }: ParsedOptions): boolean {
+  const given = plain.findLast(({ name }) => name === 'discard-my-data');
+  return given !== undefined && optionValue(optionById('attach.discard-my-data'), given.value) === true;
 }
 
 const isYes = (values: OptionValues, name: string): boolean => values[name] === true;
@@ -109,6 +122,7 @@ export function buildRequest(input: CommandInput): ControlRequest | Promise<Cont
         metaDevice: second === first ? backingDevice : diskPath(second),
         metaIndex: metaIndex(third),
         options: asRecord('attach', values),
+        ...(discardsDisk(options) && { discardMyData: true }),
       };
     }
     case 'disk-options':
@@ -150,8 +164,12 @@ function buildPlainRequest({ command, context, own, options }: CommandInput): Co
   switch (command) {
     case 'del-minor':
     case 'resume-io':
+    case 'cbt-flush':
+    case 'cbt-stop':
     case 'outdate':
       return { command, minor };
+    case 'cbt-start':
+      return { command, minor, id: bookmarkId(own[0] ?? '') };
     case 'detach':
       return { command, minor, force: isYes(values, 'force'), diskless: isYes(values, 'diskless') };
     case 'resize':

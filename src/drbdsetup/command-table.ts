@@ -90,7 +90,7 @@ const shortLetters: Readonly<Record<string, string>> = {
   'outdated-wfc-timeout': 'o',
   'wait-after-sb': 'w',
 };
-const optionalValue = ['color', 'diff', 'wait-after-sb'];
+const optionalValue = ['color', 'diff', 'wait-after-sb', 'discard-my-data'];
 
 function plainOption(option: OptionSpec): LongOption {
   const short = shortLetters[option.name];

@@ -50,7 +50,7 @@ function numberValue(option: NumberOption | NumberOrSymbolOption, text: string):
 const symbolOfNumber: Readonly<Record<number, string>> = { 0: 'off', 1024: 'majority', 1025: 'all' };
 
 /** One value; throws CommandExit if it is refused. */
-function optionValue(option: OptionSpec, text: string | undefined): OptionValue {
+export function optionValue(option: OptionSpec, text: string | undefined): OptionValue {
   switch (option.kind) {
     case 'boolean':
     case 'flag': {

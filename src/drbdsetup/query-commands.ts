@@ -1,4 +1,4 @@
-// Small questions: role, peer-role, cstate, dstate, get-gi, show-gi, udev (drbdsetup.md 7).
+// Small questions: role, peer-role, cstate, dstate, get-gi, show-gi, cbt-status, udev (drbdsetup.md 7).
 import { errorCodeText, ErrorCode } from '../contract/codes';
 import { type ConnectionSnapshot, type DeviceSnapshot, type ResourceSnapshot } from '../contract/snapshot';
 import {
@@ -8,9 +8,11 @@ import {
   ReplicationState,
   roleName,
 } from '../contract/states';
+import { askEngine } from './ask-engine';
 import { generationDrawing, generationLine } from './generation-identifiers';
 import { dumpState, type Command, type Invocation } from './invocation';
 import { CommandExit } from './io';
+import { verdictOf } from './reply-text';
 
 /** The resource of the context; undefined if there is none of that name. */
 async function theResource(invocation: Invocation): Promise<ResourceSnapshot | undefined> {
@@ -92,12 +94,25 @@ const generations =
     if (device.statistics === undefined || peer.statistics === undefined) {
       throw new CommandExit(20, `${context.objectName}: the engine reports no generation identifiers\n`);
     }
-    io.stdout(draw(generationLine(device.statistics, peer.statistics)));
+    io.stdout(draw(generationLine(device.statistics, peer.statistics, invocation.dialect)));
     return 0;
   };
 
 export const getGi = generations((line) => `${line}\n`);
 export const showGi = generations(generationDrawing);
+
+export const cbtStatus: Command = async ({ connections, context, io }) => {
+  const connection = await connections.connect(false);
+  const reply = connection
+    ? await askEngine(connection, { command: 'cbt-status', minor: context.minor })
+    : { code: ErrorCode.MinorInvalid, infoTexts: ['unknown minor'] };
+  const { status, stderr } = verdictOf(context.objectName, reply);
+  if (status !== 0) throw new CommandExit(status, stderr);
+  const { id, since, isValid, bitmapUuid, dagtag } = reply.bookmark ?? {};
+  const state = id === undefined ? 'stopped' : isValid === true ? 'valid' : 'invalid';
+  io.stdout(`${JSON.stringify({ id, since, state, 'bitmap-uuid': bitmapUuid, dagtag }, undefined, 2)}\n`);
+  return 0;
+};
 
 export const udev: Command = async (invocation) => {
   const { resource, device } = await theDevice(invocation);

@@ -6,7 +6,6 @@ import { configure, down } from './config-commands';
 import { sharedConnections } from './connections';
 import { takeContext } from './context-arguments';
 import { scanOptions } from '../options/getopt-long';
-import { whyNotOffered } from '../options/not-offered';
 import { commandHelp, usageText } from './help-text';
 import { commandXml } from './help-xml';
 import { type Command, type Invocation } from './invocation';
@@ -35,6 +34,7 @@ const special: ReadonlyMap<string, Loader> = new Map<string, Loader>([
   ['dstate', async () => (await queries()).dstate],
   ['get-gi', async () => (await queries()).getGi],
   ['show-gi', async () => (await queries()).showGi],
+  ['cbt-status', async () => (await queries()).cbtStatus],
   ['events2', async () => (await import('./events2-command')).events2],
   ['check-resize', async () => (await import('./check-resize-command')).checkResize],
   ...waitCommands.map((name): [string, Loader] => [name, async () => (await import('./wait-command')).wait]),
@@ -74,11 +74,6 @@ function loadCommand(definition: CommandDefinition): Command | Promise<Command> 
   return special.get(definition.name)?.() ?? configure;
 }
 
-function notOffered({ programName }: DrbdsetupIo, argv: readonly string[]): string {
-  const reason = whyNotOffered(programName, argv);
-  return reason === undefined ? '' : `${reason}\n`;
-}
-
 interface Execution {
   readonly objectName: string;
   readonly work: Promise<number>;
@@ -96,8 +91,7 @@ function execute(definition: CommandDefinition, words: readonly string[], io: Dr
     short: known,
   });
   const given = options.filter((option) => option.kind === 'option');
-  if (given.length < options.length)
-    throw new CommandExit(20, notOffered(io, [definition.name, ...words]), usage());
+  if (given.length < options.length) throw new CommandExit(20, '', usage());
   const byAddress = isAddressForm(definition.name, operands[1]);
   // With addresses only the resource is context.
   const leading = byAddress ? { ...definition, context: definition.context.slice(0, 1) } : definition;
@@ -156,7 +150,6 @@ async function dispatch(argv: readonly string[], io: DrbdsetupIo): Promise<numbe
   const definition = findCommand(first);
   if (definition === undefined) {
     io.stdout(`${usageText(io.programName, columns)}\ninvalid command\n`);
-    io.stderr(notOffered(io, argv));
     return 20;
   }
   let objectName: string | undefined;

@@ -75,6 +75,8 @@ export function replayActivityLog(
     const r = (ends.oldest.ring + step) % blocks;
     const block = ring[r];
     const kind = kinds[r] ?? 'invalid';
+    // A corrupt block is counted as such, and explains the gap that it leaves.
+    if (kind === 'invalid') expected = (expected + 1) >>> 0;
     if (block === undefined || kind === 'invalid' || kind === 'initialized') continue;
     if (kind === 'unknown') report({ kind: 'unknown-type', ring: r });
     const number = viewOf(block).getUint32(AL_BLOCK.trNumber.offset);

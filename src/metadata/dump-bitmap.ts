@@ -28,19 +28,20 @@ export class BitmapSlotPrinter {
   private position = 0;
   private count = 0;
   private repeated = 0;
-  bitsSet = 0;
+  private bitsSet = 0;
 
   constructor(
     private readonly writer: DumpWriter,
     private readonly total: number,
     private readonly maxPeers: number,
-    private readonly countBits: boolean,
+    /** Undefined for the only slot of the formats before v09. */
+    private readonly slot: number | undefined,
   ) {
-    writer.text('{');
+    writer.text(slot === undefined ? 'bm {' : `bitmap[${slot}] {`);
   }
 
   segment(segment: SlotSegment): void {
-    if (this.countBits) this.bitsSet += bitsIn(segment);
+    this.bitsSet += bitsIn(segment);
     const { length } = segment;
     let k = 0;
     // One group of eight words a turn.
@@ -99,7 +100,7 @@ export class BitmapSlotPrinter {
 
   end(): void {
     if (this.count > 0) this.endRun();
-    this.writer.text('\n}\n');
+    this.writer.text(`\n}\n# bits-set${this.slot === undefined ? '' : `[${this.slot}]`} ${this.bitsSet};\n`);
   }
 }
 

@@ -1,8 +1,10 @@
 /*
  * The dump text up to the bitmaps (metadata.md 10.1), without the comment lines about time and host.
  */
+import { bookmarkInUse } from './bookmark';
 import { hex32, hex64 } from './dump-writer';
 import { type Format, type MetaRecord } from './meta-record';
+import { OWN_ROW_COMMENT, ownRows } from './own-records';
 
 const PEER_FLAG_NAMES: ReadonlyMap<number, string> = new Map([
   [0, 'connected'],
@@ -100,15 +102,22 @@ function uuids09(record: Readonly<MetaRecord>): string {
         .map((uuid) => `${hex64(uuid)};`)
         .join(' ')}\n`,
   );
-  // Left out where it is 0, so that releases before drbd-utils 9.35 can restore the dumps of udrbd's disks.
-  const features = record.features ? `features ${hex64(record.features)};\n` : '';
   return (
     `node-id ${record.nodeId};\ncurrent-uuid ${hex64(record.currentUuid)};\nflags ${hex32(record.flags)};\n` +
-    `members ${hex64(record.members)};\n${features}${peers.join('')}history-uuids {\n${history.join('')}}\n${bookmarkText(record)}`
+    `members ${hex64(record.members)};\nfeatures ${hex64(record.features)};\n${peers.join('')}` +
+    `history-uuids {\n${history.join('')}}\n${bookmarkText(record)}${ownText(record)}`
   );
 }
 
-function bookmarkText({ bookmark }: Readonly<MetaRecord>): string {
+function ownText(record: Readonly<MetaRecord>): string {
+  const rows = ownRows(record).map((row) => `${OWN_ROW_COMMENT}${row}\n`);
+  return rows.length === 0
+    ? ''
+    : `# udrbd's own records, such as lost blocks. Its restore-md reads these lines:\n${rows.join('')}`;
+}
+
+function bookmarkText(record: Readonly<MetaRecord>): string {
+  const bookmark = bookmarkInUse(record);
   if (bookmark === undefined) return '';
   const lines = [
     `id ${hex64(bookmark.id)}`,

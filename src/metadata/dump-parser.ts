@@ -2,9 +2,11 @@
  * The grammar of a meta data dump (metadata.md 10.2), with the reference's error messages. The parser drives: it tells
  * a receiver what it has read, so that nothing large is ever held.
  */
+import { NO_BOOKMARK } from './bookmark';
 import { DumpScanner, type Token } from './dump-tokens';
 import { freshRecord, type Format, type MetaRecord } from './meta-record';
-import { NODE_SLOTS } from './superblock-flags';
+import { decodeOwnRecords, putOwnRow } from './own-records';
+import { Feature, NODE_SLOTS, SUPERBLOCK_BYTES } from './superblock-flags';
 
 /** A dump that cannot be parsed; `message` is complete, with its newline. */
 export class DumpSyntaxError extends Error {
@@ -74,12 +76,15 @@ class DumpParser {
   private readonly scanner: DumpScanner;
   /** A token that was read to see what comes, and belongs to the next rule. */
   private pending: Token | undefined;
+  private readonly ownBytes = new Uint8Array(SUPERBLOCK_BYTES);
 
   constructor(
     pull: () => string | undefined,
     private readonly receiver: DumpReceiver,
   ) {
-    this.scanner = new DumpScanner(pull);
+    this.scanner = new DumpScanner(pull, (row) => {
+      if (!putOwnRow(row, this.ownBytes)) this.complain('udrbd-bytes needs an offset and 128 hex digits');
+    });
   }
 
   parse(): void {
@@ -87,7 +92,7 @@ class DumpParser {
     const name = this.token('string').slice(1, -1);
     this.punctuation(';');
     const format = this.receiver.version(name);
-    const maxPeers = format === 'v09' ? Number(this.numberAfter('max-peers')) : 1;
+    const maxPeers = format === 'v09' ? this.maxPeers() : 1;
     const record = freshRecord(format, maxPeers);
     this.receiver.start(record);
     this.body(format, record);
@@ -97,11 +102,19 @@ class DumpParser {
       record.effectiveSize = Number(record.storedSize);
       if (format !== 'v07') this.geometry(record);
     }
+    if (format === 'v09') Object.assign(record, decodeOwnRecords(this.ownBytes));
     this.receiver.header(record);
     if (format !== 'v06') this.bitmaps(format, record);
     this.receiver.bitmapsRead();
     const rest = this.next();
     if (rest.kind !== 'end') this.fail(EXPECTED['end'] ?? '', rest);
+  }
+
+  private maxPeers(): number {
+    const count = BigInt.asUintN(64, this.numberAfter('max-peers'));
+    if (count < 1n || count > NODE_SLOTS)
+      this.complain(`max-peers ${count} out of range (1 to ${NODE_SLOTS})`);
+    return Number(count);
   }
 
   private body(format: Format, record: MetaRecord): void {
@@ -145,13 +158,14 @@ class DumpParser {
     this.keyword('flags');
     record.flags = this.u32();
     if (this.takes('members')) record.members = this.u64();
-    if (this.takes('features')) record.features = this.u64();
+    record.features = this.takes('features') ? this.u64() : 0n;
     const seen = new Set<number>();
     for (let i = 0; i < NODE_SLOTS; i++) this.peer(record, seen);
     this.keyword('history-uuids');
     this.punctuation('{');
     record.historyUuids = record.historyUuids.map(() => this.u64());
     this.punctuation('}');
+    record.bookmark = NO_BOOKMARK;
     if (this.takes('cbt-bookmark')) this.bookmark(record);
   }
 
@@ -169,6 +183,8 @@ class DumpParser {
     const bitmapIndex = toInt32(this.numberAfter('bitmap-index'));
     this.punctuation('}');
     record.bookmark = { id, bitmapUuid, bitmapDagtag, since, flags, bitmapIndex };
+    // Without the feature, the slot would be taken for one with all changes since day 0.
+    record.features |= Feature.BOOKMARK;
   }
 
   /** A keyword that older dumps lack. */
@@ -234,7 +250,8 @@ class DumpParser {
       let count = 1;
       let value = token;
       if (token.kind === 'number') {
-        count = Math.max(Number(token.text), 0);
+        count = Number(token.text);
+        if (count < 1) this.complain(`repeat count ${count} is not positive`);
         this.keyword('times');
         value = this.next();
         if (value.kind !== 'u64') this.fail(EXPECTED['u64'] ?? '', value);

@@ -1,6 +1,7 @@
 /*
  * Tokens of a meta data dump (metadata.md 10.2), read piece by piece: memory does not grow with the dump.
  */
+import { OWN_ROW_COMMENT } from './own-records';
 
 export type TokenKind =
   | 'punctuation'
@@ -58,9 +59,10 @@ const LOOKAHEAD = 256;
 const END: Token = { kind: 'end', text: '' };
 
 const STRING = /"[^"\r\n]{0,20}"?/y;
+const LINE = /[^\n]{0,200}/y;
 const WORD = /[-_a-zA-Z0-9]{1,100}/y;
 /** `[COUNT times] 0xHIGHLOW;` as dump-md prints it, on one line: nearly all of a dump. */
-const RUN = /[ \t]*(?:([0-9]{1,15}) times )?0x([0-9a-fA-F]{8})([0-9a-fA-F]{8});/y;
+const RUN = /[ \t]*(?:([1-9][0-9]{0,14}) times )?0x([0-9a-fA-F]{8})([0-9a-fA-F]{8});/y;
 
 export interface BitmapRun {
   readonly count: number;
@@ -75,7 +77,11 @@ export class DumpScanner {
   private drained = false;
 
   /** `pull` returns the next piece of the text (latin1), or undefined at its end. */
-  constructor(private readonly pull: () => string | undefined) {}
+  constructor(
+    private readonly pull: () => string | undefined,
+    /** Gets the rest of each comment that holds udrbd's own records. */
+    private readonly onOwnRow: (row: string) => void,
+  ) {}
 
   private fill(): void {
     while (!this.drained && this.buffer.length - this.at < LOOKAHEAD) {
@@ -142,6 +148,8 @@ export class DumpScanner {
         this.line++;
         comment = false;
       } else if (code === 0x23) {
+        if (!comment && this.buffer.startsWith(OWN_ROW_COMMENT, this.at))
+          this.onOwnRow(this.match(LINE).slice(OWN_ROW_COMMENT.length));
         comment = true;
       } else if (!comment && code !== 0x20 && code !== 0x09 && code !== 0x0d) {
         return;

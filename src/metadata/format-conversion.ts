@@ -4,7 +4,7 @@
  */
 import { freshRecord, magicOf, type Format, type MetaRecord } from './meta-record';
 import { type PeerSlot09 } from './superblock-09';
-import { DeviceFlag, PeerFlag } from './superblock-flags';
+import { DEFAULT_BYTES_PER_BIT, DeviceFlag, PeerFlag } from './superblock-flags';
 
 const STEPS: readonly Format[] = ['v07', 'v08', 'v09'];
 
@@ -14,8 +14,13 @@ export interface Conversion {
   readonly remarks: readonly string[];
 }
 
-/** Converts between v07, v08 and v09, in single steps; max-peers becomes 1. */
-export function convertRecord(record: Readonly<MetaRecord>, from: Format, to: Format): Conversion {
+/** Converts between v07, v08 and v09, in single steps; max-peers becomes 1. `keptPeer`: see `withOnlyPeer`. */
+export function convertRecord(
+  record: Readonly<MetaRecord>,
+  from: Format,
+  to: Format,
+  keptPeer?: PeerSlot09,
+): Conversion {
   const remarks: string[] = [];
   if (from === 'v07' || to === 'v07') remarks.push('Converting meta data...\n');
   let current: MetaRecord = { ...record };
@@ -24,7 +29,7 @@ export function convertRecord(record: Readonly<MetaRecord>, from: Format, to: Fo
   while (at < target) current = at++ === 0 ? from07to08(current) : from08to09(current);
   while (at > target) {
     if (at === 1) remarks.push('Conversion v08 -> v07 is BROKEN!\nBe prepared to manually intervene!\n');
-    current = at-- === 2 ? withOnlyPeer(current, onlyPeerOf(current)) : from08to07(current);
+    current = at-- === 2 ? withOnlyPeer(current, keptPeer) : from08to07(current);
   }
   return { record: { ...current, magic: magicOf(to) }, remarks };
 }
@@ -43,36 +48,28 @@ function from07to08(record: MetaRecord): MetaRecord {
   return { ...record, flags, currentUuid: current, historyUuids, peers: fresh.peers, deviceUuid: 0n };
 }
 
-/**
- * The peer's node id is not known here. So its bitmap UUID becomes the day-0 UUID, with which any peer starts
- * (metadata.md 3), and both ids that drbdadm can derive are known to be outdated.
- */
+/** The peer's node id is not known here, so every entry gets what v08 says of it. */
 function from08to09(record: MetaRecord): MetaRecord {
-  const { CONNECTED_IND, FULL_SYNC, PEER_OUT_DATED } = DeviceFlag;
-  const outdated = record.flags & PEER_OUT_DATED ? PeerFlag.OUTDATED : 0;
-  let ofFirst = outdated;
-  if (record.flags & CONNECTED_IND) ofFirst |= PeerFlag.CONNECTED;
-  if (record.flags & FULL_SYNC) ofFirst |= PeerFlag.FULL_SYNC;
+  const { CONNECTED_IND, FULL_SYNC, PEER_OUT_DATED, PRIMARY_IND, CRASHED_PRIMARY } = DeviceFlag;
+  let peerFlags = 0;
+  if (record.flags & PEER_OUT_DATED) peerFlags |= PeerFlag.OUTDATED;
+  if (record.flags & CONNECTED_IND) peerFlags |= PeerFlag.CONNECTED;
+  if (record.flags & FULL_SYNC) peerFlags |= PeerFlag.FULL_SYNC;
   const bitmapUuid = record.peers[0]?.bitmapUuid ?? 0n;
-  const peers = freshRecord('v09', 1).peers.map((peer, nodeId) => ({
-    ...peer,
-    bitmapUuid,
-    flags: [ofFirst, outdated][nodeId] ?? 0,
-  }));
+  const { peers, features } = freshRecord('v09', 1);
+  // DRBD 8.4 knows a crashed Primary by PRIMARY_IND alone.
+  const crashed = record.flags & PRIMARY_IND ? CRASHED_PRIMARY : 0;
   return {
     ...record,
-    flags: (record.flags & ~(CONNECTED_IND | FULL_SYNC | PEER_OUT_DATED)) >>> 0,
-    peers,
+    flags: ((record.flags & ~(CONNECTED_IND | FULL_SYNC | PEER_OUT_DATED)) | crashed) >>> 0,
+    peers: peers.map((peer) => ({ ...peer, bitmapUuid, flags: peerFlags })),
     nodeId: -1,
     bmMaxPeers: 1,
     members: 0n,
+    features,
   };
 }
 
-/** The entry that becomes the peer of v08: the one with a bitmap, or else the first that is not the node's own. */
-export function onlyPeerOf(record: Readonly<MetaRecord>): PeerSlot09 {
-  return record.peers.find(({ bitmapIndex }) => bitmapIndex >= 0) ?? firstOther(record);
-}
 const firstOther = ({ peers, nodeId }: Readonly<MetaRecord>): PeerSlot09 =>
   peers[nodeId === 0 ? 1 : 0] as PeerSlot09;
 
@@ -83,7 +80,13 @@ export function withOnlyPeer(record: MetaRecord, chosen: PeerSlot09 | undefined)
   if (peer.flags & PeerFlag.CONNECTED) flags |= DeviceFlag.CONNECTED_IND;
   if (peer.flags & PeerFlag.OUTDATED) flags |= DeviceFlag.PEER_OUT_DATED;
   if (peer.flags & PeerFlag.FULL_SYNC) flags |= DeviceFlag.FULL_SYNC;
-  return { ...record, flags: flags >>> 0, peers: record.peers.with(0, peer), bmMaxPeers: 1 };
+  return {
+    ...record,
+    flags: flags >>> 0,
+    peers: record.peers.with(0, peer),
+    bmMaxPeers: 1,
+    bmBytesPerBit: DEFAULT_BYTES_PER_BIT,
+  };
 }
 
 function from08to07(record: MetaRecord): MetaRecord {

@@ -1,6 +1,6 @@
 /*
  * Sets the bits of whole extents in all bitmap slots, as apply-al does after a crash (metadata.md 6.4 step 5).
- * Extents that the bitmap covers only in part are set as far as it goes: data is sacred.
+ * An extent that reaches beyond the device is set as far as the device goes.
  */
 import { bitsPerExtent, extentByteRange } from './bitmap-geometry';
 import { viewOf } from './field-table';
@@ -14,15 +14,15 @@ export interface MarkedBits {
 
 /**
  * Sets the bits of `extents` (ascending) in `chunk`, which holds the bitmap bytes [chunkStart, chunkStart + chunk.length) of the
- * area. chunkStart is a multiple of 4 * maxPeers or the extents lie within. Returns how many of the first `countedBits` of
- * each slot changed.
+ * area. chunkStart is a multiple of 4 * maxPeers or the extents lie within. Only the first `deviceBits` of
+ * each slot change. Returns how many did.
  */
 export function markExtents(
   chunk: Uint8Array,
   chunkStart: number,
   extents: ArrayLike<number>,
   shape: Shape,
-  countedBits = Infinity,
+  deviceBits = Infinity,
 ): MarkedBits {
   const { bmBytesPerBit: bytesPerBit, bmMaxPeers: maxPeers } = shape;
   const bits = bitsPerExtent(bytesPerBit);
@@ -38,15 +38,19 @@ export function markExtents(
     for (let at = from; at + 4 <= to; at += 4) {
       const before = view.getUint32(at, true);
       const firstBit = 32 * Math.floor((chunkStart + at) / 4 / maxPeers);
-      const after = (before | (mask & ~disputedBits(shape, firstBit))) >>> 0;
+      const after =
+        (before | (mask & bitsOnDevice(firstBit, deviceBits) & ~disputedBits(shape, firstBit))) >>> 0;
       if (after === before) continue;
-      const left = Math.max(0, countedBits - firstBit);
-      newlySet += popCount((after ^ before) & (2 ** Math.min(left, 32) - 1));
+      newlySet += popCount(after ^ before);
       view.setUint32(at, after, true);
     }
   }
   return { newlySet };
 }
+
+/** Of the word that begins with `firstBit`: the bits that stand for blocks of the device. */
+export const bitsOnDevice = (firstBit: number, deviceBits: number): number =>
+  2 ** Math.min(Math.max(deviceBits - firstBit, 0), 32) - 1;
 
 /** Of the word that begins with `firstBit`: the bits that cover only disputed blocks. */
 function disputedBits({ disputed, bmBytesPerBit }: Shape, firstBit: number): number {

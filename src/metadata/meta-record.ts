@@ -2,6 +2,7 @@
  * One record for the superblocks of all formats: the v09 fields plus the counters of v06 and v07. A v08 peer is
  * peers[0]; its two history UUIDs are historyUuids[0] and [1].
  */
+import { NO_BOOKMARK } from './bookmark';
 import { decodeFields, encodeFields, readScalar, viewOf } from './field-table';
 import { COUNTER_FILE_06, COUNTER_FILE_06_BYTES, SUPERBLOCK_07, SUPERBLOCK_08 } from './superblock-08';
 import {
@@ -20,11 +21,10 @@ import {
   MAX_PEERS,
   SUPERBLOCK_BYTES,
 } from './superblock-flags';
-import { type KernelFeatures } from './kernel-features';
 
 export type Format = 'v06' | 'v07' | 'v08' | 'v09';
 
-export interface MetaRecord extends Superblock09, KernelFeatures {
+export interface MetaRecord extends Superblock09 {
   /** v06, v07: Flags, HumanCnt, TimeoutCnt, ConnectedCnt, ArbitraryCnt */
   counters: number[];
   /** The stored size before it was limited to what can be used; exact where effectiveSize is not. */
@@ -73,7 +73,13 @@ export function decodeRecord(format: Format, bytes: Uint8Array): MetaRecord {
 function decodeRecord09(bytes: Uint8Array): MetaRecord {
   const block = decodeSuperblock09(bytes);
   const bmMaxPeers = Math.min(block.bmMaxPeers, MAX_PEERS);
-  return { ...block, counters: [0, 0, 0, 0, 0], bmMaxPeers, storedSize: stored(bytes) };
+  return {
+    bookmark: NO_BOOKMARK,
+    ...block,
+    counters: [0, 0, 0, 0, 0],
+    bmMaxPeers,
+    storedSize: stored(bytes),
+  };
 }
 
 function stored(bytes: Uint8Array): bigint {

@@ -1,30 +1,21 @@
 /*
  * The superblock of DRBD 9 (metadata.md 2.1). peers[] is indexed by node id, not by bitmap slot.
  */
-import { type ChangeMarker, decodeChangeMarker, encodeChangeMarker } from './change-marker';
-import { decodeLabel, type DiskLabel, encodeLabel } from './disk-label';
-import { type CopyRecord, decodeCopyRecord, encodeCopyRecord } from './copy-record';
+import { type Bookmark, BOOKMARK } from './bookmark';
 import { decodeFields, encodeFields, type RecordOf, viewOf } from './field-table';
-import { decodeLostSectors, encodeLostSectors, type LostRange } from './lost-sectors';
-import { decodeStamps, encodeStamps, type Stamp } from './stamps';
+import { decodeOwnRecords, encodeOwnRecords, type OwnRecords } from './own-records';
 import {
   DEFAULT_AL_EXTENTS,
   DEFAULT_BYTES_PER_BIT,
   DeviceFlag,
+  Feature,
+  KNOWN_FEATURES,
   MAGIC_09,
   NODE_SLOTS,
   PeerFlag,
   SUPERBLOCK_BYTES,
   UUID_JUST_CREATED,
 } from './superblock-flags';
-import {
-  decodeDisputed,
-  type DisputedBlocks,
-  encodeDisputed,
-  decodeFindings,
-  encodeFindings,
-  type StoredFinding,
-} from './verify-findings';
 
 export const PEER_SLOT_09 = {
   bitmapUuid: { offset: 0, type: 'u64' },
@@ -41,7 +32,9 @@ export const SUPERBLOCK_09 = {
   currentUuid: { offset: 8, type: 'u64' },
   /** Bit n: node n was in the member set. */
   members: { offset: 16, type: 'u64' },
-  reservedU64: { offset: 24, type: 'u64', count: 3, reserved: true },
+  /** What the last writer has maintained: see `Feature`. */
+  features: { offset: 24, type: 'u64' },
+  reservedU64: { offset: 32, type: 'u64', count: 2, reserved: true },
   deviceUuid: { offset: 48, type: 'u64' },
   flags: { offset: 56, type: 'u32' },
   magic: { offset: 60, type: 'u32' },
@@ -62,16 +55,11 @@ export const SUPERBLOCK_09 = {
   historyUuids: { offset: 1136, type: 'u64', count: 32 },
 } as const;
 
+/** The first byte that DRBD does not use. */
+export const PADDING_09 = 1432;
+
 export type PeerSlot09 = RecordOf<typeof PEER_SLOT_09>;
-export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & {
-  verifyFindings?: readonly StoredFinding[];
-  disputed?: readonly DisputedBlocks[];
-  lostSectors?: readonly LostRange[];
-  changeMarker?: ChangeMarker | undefined;
-  stamps?: readonly Stamp[];
-  copyRecord?: CopyRecord | undefined;
-  label?: DiskLabel;
-};
+export type Superblock09 = RecordOf<typeof SUPERBLOCK_09> & OwnRecords & { bookmark?: Bookmark | undefined };
 
 const { peers: PEERS, historyUuids: HISTORY, ...HEAD } = SUPERBLOCK_09;
 const { bitmapUuid, bitmapDagtag, flags: peerFlags, bitmapIndex } = PEER_SLOT_09;
@@ -98,30 +86,20 @@ export function decodeSuperblock09(bytes: Uint8Array): Superblock09 {
   const historyUuids: bigint[] = [];
   for (let i = 0, at: number = HISTORY.offset; i < HISTORY.count; i++, at += 8)
     historyUuids.push(uuidAt(view, at));
-  const verifyFindings = decodeFindings(bytes);
-  const disputed = decodeDisputed(bytes, verifyFindings.length);
-  const lostSectors = decodeLostSectors(bytes);
-  const changeMarker = decodeChangeMarker(bytes);
-  const stamps = decodeStamps(bytes);
-  const copyRecord = decodeCopyRecord(bytes);
-  const label = decodeLabel(bytes);
+  const head = decodeFields(HEAD, bytes);
+  const hasBookmark = (head.features & Feature.BOOKMARK) !== 0n;
   return {
-    ...decodeFields(HEAD, bytes),
+    ...head,
     peers,
     historyUuids,
-    ...(verifyFindings.length > 0 && { verifyFindings }),
-    ...(disputed.length > 0 && { disputed }),
-    ...(lostSectors.length > 0 && { lostSectors }),
-    ...(changeMarker && { changeMarker }),
-    ...(stamps && { stamps }),
-    ...(copyRecord && { copyRecord }),
-    ...(label && { label }),
+    ...(hasBookmark && { bookmark: decodeFields(BOOKMARK, bytes) }),
+    ...decodeOwnRecords(bytes),
   };
 }
 
-/** Encodes to 4096 bytes; everything reserved is zero and the in-memory peer flag HAVE_BITMAP is masked off. */
+/** Encodes to 4096 bytes; everything reserved is zero. Unknown features and the in-memory peer flag HAVE_BITMAP are masked off. */
 export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
-  const bytes = encodeFields(HEAD, sb, SUPERBLOCK_BYTES);
+  const bytes = encodeFields(HEAD, { ...sb, features: sb.features & KNOWN_FEATURES }, SUPERBLOCK_BYTES);
   const view = viewOf(bytes);
   let at: number = PEERS.offset;
   for (const peer of sb.peers.slice(0, PEERS.count)) {
@@ -136,13 +114,12 @@ export function encodeSuperblock09(sb: Readonly<Superblock09>): Uint8Array {
     if (uuid !== 0n) view.setBigUint64(at, uuid);
     at += 8;
   }
-  if (sb.copyRecord) encodeCopyRecord(sb.copyRecord, bytes);
-  if (sb.label) encodeLabel(sb.label, bytes);
-  if (sb.stamps) encodeStamps(sb.stamps, bytes);
-  if (sb.changeMarker) encodeChangeMarker(sb.changeMarker, bytes);
-  if (sb.verifyFindings) encodeFindings(sb.verifyFindings, bytes);
-  if (sb.disputed) encodeDisputed(sb.disputed, sb.verifyFindings?.length ?? 0, bytes);
-  if (sb.lostSectors) encodeLostSectors(sb.lostSectors, bytes);
+  if (sb.bookmark)
+    bytes.set(
+      encodeFields(BOOKMARK, sb.bookmark, PADDING_09).subarray(BOOKMARK.id.offset),
+      BOOKMARK.id.offset,
+    );
+  encodeOwnRecords(sb, bytes);
   return bytes;
 }
 
@@ -161,6 +138,7 @@ export function freshSuperblock09(maxPeers: number): Superblock09 {
     effectiveSize: 0,
     currentUuid: UUID_JUST_CREATED,
     members: 0n,
+    features: KNOWN_FEATURES,
     deviceUuid: 0n,
     flags: DeviceFlag.AL_CLEAN,
     magic: MAGIC_09,

@@ -34,6 +34,8 @@ export function findDefect(
 }
 
 function rangeDefect(format: Format, record: Readonly<MetaRecord>): string | undefined {
+  if (format === 'v08' && record.bmBytesPerBit !== DEFAULT_BYTES_PER_BIT)
+    return `v08 unexpected bm_bytes_per_bit: ${record.bmBytesPerBit} (expected ${DEFAULT_BYTES_PER_BIT})`;
   if (record.bmMaxPeers < 1) return `${format} max-peers value ${record.bmMaxPeers} out of bounds`;
   if (record.nodeId < -1 || record.nodeId > MAX_PEERS)
     return `${format} device node-id value ${record.nodeId} out of bounds`;

@@ -55,6 +55,14 @@ export const PeerFlag = {
   FENCING: 0x4,
   FULL_SYNC: 0x8,
   DEVICE_SEEN: 0x10,
+  /** These two are the kernel module's, and count only with their `Feature`. */
+  DIVERGENCE_BITMAP: 0x20,
+  BITMAP_AUTHORITATIVE: 0x40,
   NODE_EXISTS: 0x10000,
   HAVE_BITMAP: 0x80000000,
 } as const;
+
+/** Each promises that whoever wrote the superblock has maintained something: two flags of the peers, and the bookmark. */
+export const Feature = { DIVERGENCE_BITMAP: 1n, BITMAP_AUTHORITATIVE: 2n, BOOKMARK: 4n } as const;
+/** drbdmeta keeps all three, since nothing that it does makes one untrue. The engine keeps only BOOKMARK. */
+export const KNOWN_FEATURES = 7n;

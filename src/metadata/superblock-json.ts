@@ -2,14 +2,15 @@
  * A superblock as JSON text in the layout of `dump-superblock --output-format=json` (metadata.md 9.9). Made from the
  * bytes by the field tables, so that reserved fields and padding are shown too.
  */
+import { type Bookmark, NO_BOOKMARK } from './bookmark';
 import { hex32, hex64 } from './dump-writer';
 import { readField, viewOf, type FieldTable, type ScalarField } from './field-table';
 import { SUPERBLOCK_08 } from './superblock-08';
-import { PEER_SLOT_09, SUPERBLOCK_09 } from './superblock-09';
+import { decodeSuperblock09, PADDING_09, PEER_SLOT_09, SUPERBLOCK_09 } from './superblock-09';
 import { MAX_PEERS, NODE_SLOTS, SUPERBLOCK_BYTES } from './superblock-flags';
 
 /** First byte after the described fields. */
-const PADDING_START = { v08: 100, v09: 1392 } as const;
+const PADDING_START = { v08: 100, v09: PADDING_09 } as const;
 
 const HEX_FIELDS: ReadonlySet<string> = new Set(['flags', 'magic', 'reserved_u32']);
 
@@ -49,7 +50,7 @@ const COMMON = [
   'alStripes',
   'alStripeSize4k',
 ];
-const ONLY_09 = ['bmMaxPeers', 'nodeId', 'members', 'reservedU64', 'reservedU32'];
+const ONLY_09 = ['bmMaxPeers', 'nodeId', 'members', 'features', 'reservedU64', 'reservedU32'];
 
 /** `meta` becomes the "#meta" member; its numbers and strings are printed as they are. */
 export function superblockJson(
@@ -59,6 +60,7 @@ export function superblockJson(
 ): string {
   const view = viewOf(bytes);
   const members = format === 'v09' ? members09(view) : members08(view);
+  if (format === 'v09') members.push(bookmarkText(decodeSuperblock09(bytes).bookmark ?? NO_BOOKMARK));
   members.push(paddingText(bytes, PADDING_START[format]), metaText(meta));
   return `{\n${members.map((member) => `  ${member}`).join(',\n')}\n}\n`;
 }
@@ -102,6 +104,13 @@ function historyText(uuids: readonly string[]): string {
   const rows: string[] = [];
   for (let i = 0; i < uuids.length; i += 4) rows.push(`    ${uuids.slice(i, i + 4).join(', ')}`);
   return `"history_uuids": [\n${rows.join(',\n')}\n  ]`;
+}
+
+function bookmarkText({ id, bitmapUuid, bitmapDagtag, since, flags, bitmapIndex }: Bookmark): string {
+  return (
+    `"cbt_bookmark": { "id": "${hex64(id)}", "bitmap_uuid": "${hex64(bitmapUuid)}", "bitmap_dagtag": ${bitmapDagtag}, ` +
+    `"since": ${BigInt.asIntN(64, since)}, "flags": "${hex32(flags)}", "bitmap_index": ${bitmapIndex} }`
+  );
 }
 
 function paddingText(bytes: Uint8Array, start: number): string {

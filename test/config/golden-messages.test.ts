@@ -20,7 +20,7 @@ interface Golden {
   }[];
 }
 
-const file = path.join(__dirname, '../../fixtures/drbdadm/golden-9.34.json.gz');
+const file = path.join(__dirname, '../../fixtures/drbdadm/golden-9.36.json.gz');
 const golden: Golden = JSON.parse(zlib.gunzipSync(fs.readFileSync(file)).toString('utf8'));
 
 function oneFile(text: string): FileReader {
@@ -43,7 +43,7 @@ const runs = golden.cases.flatMap(({ name, config, runs: list }) =>
   list.filter((run) => run.args[0] !== 'sh-resource-options').map((run) => ({ name, config, run })),
 );
 
-describe('messages and exit codes recorded from drbdadm 9.34', () => {
+describe('messages and exit codes recorded from drbdadm 9.36.2', () => {
   test('every recorded configuration gives the same messages, in the same order', () => {
     const differing: string[] = [];
     let cutOff = 0;

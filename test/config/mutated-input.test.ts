@@ -8,7 +8,7 @@ import { loadConfig, loadShowOutput, resolvePeers, validateResources } from '../
 
 const golden: { cases: { config: string }[] } = JSON.parse(
   zlib
-    .gunzipSync(fs.readFileSync(path.join(__dirname, '../../fixtures/drbdadm/golden-9.34.json.gz')))
+    .gunzipSync(fs.readFileSync(path.join(__dirname, '../../fixtures/drbdadm/golden-9.36.json.gz')))
     .toString('utf8'),
 );
 const configs = golden.cases.map(({ config }) => config).filter((config) => config.length < 6000);

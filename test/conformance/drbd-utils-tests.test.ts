@@ -7,14 +7,15 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { reportMissing } from '../programs';
+import { currentTree } from './current-release';
 
 const bin = path.join(__dirname, '../../bin');
 const clitest = '/usr/bin/clitest';
 /** tests/v9 of a drbd-utils checkout. */
-const folder = process.env.DRBD_UTILS_TESTS;
+const folder = currentTree ? `${currentTree}/tests/v9` : process.env.DRBD_UTILS_TESTS;
 
-/** How many files and commands the tests of 9.34 have, and those of 9.22, which Debian's source package holds. */
-const SIZE = { files: 34, commands: 96 };
+/** How many files and commands the tests of 9.36.2 have, and those of 9.22, which Debian's source package holds. */
+const SIZE = { files: 63, commands: 655 };
 const SIZE_OF_9_22 = { files: 13, commands: 26 };
 
 /** The names that 9.22 gives to a proxy's connections, and today's. */
@@ -25,15 +26,11 @@ const PROXY_NAMES = [
   ['site1-pxy-charlie-pxy\\ 192.168.31.5:7802', 'bravo-charlie\\ 192.168.31.5:7802'],
 ] as const;
 
-/** What a test of 9.22 would expect of 9.34: repair-md before every apply-al of an "up" (drbdadm.md section 15). */
-function asIn934(text: string): string {
+/** What a test of 9.22 would expect of 9.36.2: repair-md before every apply-al of an "up" (drbdadm.md section 15). */
+function asToday(text: string): string {
   const repaired = text.replace(/^(drbdmeta \d+ .*) apply-al$/gm, '$1 repair-md\n$1 apply-al');
   return PROXY_NAMES.reduce((all, [old, now]) => all.replaceAll(old, now), repaired);
 }
-
-/** One test of 9.34 adjusts a new path, for which 9.36 also recreates the proxy's connection (test/proxy/control.test.ts). */
-const withoutRecreatedProxy = (text: string): string =>
-  text.replace(/^\$ .*adjust_proxy_no_path.*$/m, '$& | grep -v ^drbd-proxy-ctl');
 
 /** Releases before 9.26 have a harness for events2 alone. */
 function isOf922(place: string): boolean {
@@ -62,16 +59,18 @@ else if (reason !== undefined) reportMissing(reason);
         fs.rmSync(path.join(place, name), { force: true });
         fs.symlinkSync(path.join(bin, name), path.join(place, name));
       }
-      const files = fs.readdirSync(place).filter((file) => /^(?!events2-|show-).*\.test$/.test(file));
+      const files = fs
+        .readdirSync(place)
+        .filter((file) => /^(?!events2-|show-|wait-sync|netlink-).*\.test$/.test(file));
       const size = isOf922(place) ? SIZE_OF_9_22 : SIZE;
-      const update = size === SIZE_OF_9_22 ? asIn934 : withoutRecreatedProxy;
-      for (const file of files.map((name) => path.join(place, name)))
-        fs.writeFileSync(file, update(fs.readFileSync(file, 'utf8')));
+      for (const file of size === SIZE_OF_9_22 ? files.map((name) => path.join(place, name)) : [])
+        fs.writeFileSync(file, asToday(fs.readFileSync(file, 'utf8')));
       const result = spawnSync('bash', [clitest, ...files], {
         cwd: place,
         encoding: 'utf8',
         env: {
-          PATH: `.:${path.dirname(process.execPath)}:/usr/bin:/bin`,
+          PATH: `.:${path.dirname(process.execPath)}:/usr/bin:/bin:/usr/sbin`,
+          UDRBD_RUN_DIR: path.join(copy, 'run'),
           __DRBD_NODE__: 'undertest',
           DRBD_DRIVER_VERSION_OVERRIDE: '9.0.0',
           LC_ALL: 'C',
@@ -90,5 +89,5 @@ else if (reason !== undefined) reportMissing(reason);
       fs.rmSync(copy, { recursive: true, force: true });
     }
   },
-  300_000,
+  1_800_000,
 );

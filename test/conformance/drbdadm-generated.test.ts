@@ -4,7 +4,7 @@ import path from 'node:path';
 import { drbdadm, isCutOff, withoutAnnouncement, withoutTimeLimits } from '../drbdadm/run-drbdadm';
 import { generateCommand, generateConfig, type GeneratedConfig, Random } from './drbdadm-generator';
 import { generateRareConfig } from './drbdadm-rare-generator';
-import { realDrbdadm, runReal, withoutNewCommands } from './drbdadm-real';
+import { realDrbdadm, runReal, withoutNewCommands, withoutStackedDevices, writeConfig } from './drbdadm-real';
 import { isRelease } from '../depth';
 import { withPrograms } from '../programs';
 
@@ -17,7 +17,7 @@ const seed = Number(process.env.UDRBD_SEED ?? 1);
 
 const withRealTool = withPrograms(realDrbdadm);
 
-/** Why a pair is not compared: what 9.34 does differently on purpose (drbdadm.md 17, config-language.md 13, 14). */
+/** Why a pair is not compared: what 9.36 does differently on purpose (drbdadm.md 17, config-language.md 13, 14). */
 function versionDifference(
   args: readonly string[],
   real: { exit: number; stdout: string; stderr: string },
@@ -25,12 +25,12 @@ function versionDifference(
 ): string | undefined {
   const everything = args.includes('all');
   if (everything && real.stderr.includes('requires a local disk'))
-    return '`all` with diskless volumes: 9.34 skips them';
+    return '`all` with diskless volumes: 9.36 skips them';
   const several = config.resources.filter(({ name }) => args.includes(name)).length > 1;
-  if (several && real.exit === 1) return 'an unknown name among several: 9.34 goes on with the others';
+  if (several && real.exit === 1) return 'an unknown name among several: 9.36 goes on with the others';
   if (args.includes('-t')) return 'line numbers behind -t: 9.22 counts on from the main file';
   if (args.includes('role') && args.some((word) => word.includes(':')))
-    return 'role RES:PEER is peer-role in 9.34';
+    return 'role RES:PEER is peer-role in 9.36';
   if (args.includes('dump') && args.some((word) => word.includes('/') || word.startsWith('minor-')))
     return 'dump RES/VOL is new';
   if (args.includes('adjust') && args.some((word) => word.includes(':')))
@@ -46,8 +46,8 @@ function versionDifference(
   return undefined;
 }
 
-/** What 9.22 prints for a floating host as 9.34 does: with its sanitised name (config-language.md 14). */
-function as934(stdout: string): string {
+/** What 9.22 prints for a floating host as 9.36 does: with its sanitised name (config-language.md 14). */
+function asToday(stdout: string): string {
   const host =
     /(--_name=|host |<host name="|"_name" value="|_name +")(?:ipv6(?: |\\ )\\?\[([^\]\\]+)\\?\]|(\d+\.\d+\.\d+\.\d+)):(\d+)/g;
   const renamed = stdout.replace(
@@ -57,11 +57,6 @@ function as934(stdout: string): string {
   );
   // Without its colon, `dump` does not quote it.
   return renamed.replace(/(_name +)"([\w.]+_\d+)"/g, '$1$2');
-}
-
-/** The real tool leaves out the device of a stacked section, but for some (docs/internals/differences.md). */
-function withoutStackedDevices(stdout: string): string {
-  return stdout.replace(/( {4}stacked-on-top-of .*\n(?: {8}.*\n)*?) {8}device .*\n/g, '$1');
 }
 
 /** The real tool miscounts the lines behind a quote that its line does not close (docs/internals/differences.md). */
@@ -84,13 +79,6 @@ function firstLine(stderr: string): string | undefined {
   // What 8.4 had is accepted with a warning of ours.
   const complaints = withoutAnnouncement(stderr).replace(/^.*:\d+: Warning: .*\n/gm, '');
   return /(?:drbd\.conf|\w+\.(?:res|tmpl)):(\d+):/.exec(complaints)?.[1];
-}
-
-function writeConfig(config: GeneratedConfig): void {
-  fs.rmSync('res.d', { recursive: true, force: true });
-  fs.mkdirSync('res.d');
-  fs.writeFileSync('drbd.conf', config.text);
-  for (const [name, text] of config.files) fs.writeFileSync(name, text);
 }
 
 withRealTool.each([
@@ -126,7 +114,7 @@ withRealTool.each([
           const same =
             own.exit === real.exit &&
             ordered(args, withoutStackedDevices(withoutTimeLimits(own.stdout))) ===
-              ordered(args, withoutStackedDevices(as934(real.stdout)));
+              ordered(args, withoutStackedDevices(asToday(real.stdout)));
           const place = real.exit !== 10 || firstLine(own.stderr) === firstLine(real.stderr);
           if (same && place) continue;
           if (own.exit === real.exit && hasUnclosedQuote(config)) {

@@ -1,7 +1,7 @@
 /** Seeded configurations and command lines for comparing with the real drbdadm 9.22. */
 import { optionsInContext, type OptionContext, type OptionSpec } from '../../src/options/catalogue';
 import { commands } from '../../src/drbdadm/command-line/command-table';
-import { backEndOptions } from '../../src/drbdadm/command-line/option-contexts';
+import { backEndSpecs } from '../../src/drbdadm/command-line/option-contexts';
 
 /** A small reproducible random number generator (mulberry32). */
 export class Random {
@@ -266,8 +266,9 @@ const newCommands = new Set([
   'proxy-up',
   'proxy-down',
 ]);
+const newOptions = /^(attach\.discard-my-data|drbdadm-create-md\.(initialize-bitmap|peers|bitmap-slots))$/;
 const comparable = commands
-  .filter((command) => !newCommands.has(command.name))
+  .filter((command) => !newCommands.has(command.name) && !command.name.startsWith('cbt-'))
   .map((command) => command.name);
 
 function argument(random: Random, config: GeneratedConfig): string {
@@ -289,8 +290,8 @@ function argument(random: Random, config: GeneratedConfig): string {
 
 function backEndWords(random: Random, name: string): readonly string[] {
   const context = commands.find((command) => command.name === name)?.context;
-  const options = backEndOptions(context);
-  if (options === undefined || options === '*' || options.length === 0 || !random.chance(0.3)) return [];
+  const options = backEndSpecs(context).filter(({ id }) => !newOptions.test(id));
+  if (options.length === 0 || !random.chance(0.3)) return [];
   const option = random.pick(options);
   if ('since' in option && option.since !== undefined) return [];
   if (['bitmap', 'block-size', 'quiet', 'statistics', 'diskless', 'max-bio-size'].includes(option.name))

@@ -3,7 +3,13 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { forgetLastKnown, REFERENCE, REFERENCE_DEVICE } from '../drbdmeta/compare-with-reference';
+import {
+  commonText,
+  forgetLastKnown,
+  withoutFeatures,
+  REFERENCE,
+  REFERENCE_DEVICE,
+} from '../drbdmeta/compare-with-reference';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
 import { withPrograms } from '../programs';
 
@@ -45,8 +51,12 @@ function reference(...argv: string[]): { status: number | null; stdout: string; 
   return spawnSync(REFERENCE, argv, { encoding: 'latin1', stdio: ['ignore', 'pipe', 'pipe'] });
 }
 
-const sameDump = (text: string) => text.replace(/^# .*$/gm, '').replace(/^members .*\n/m, '');
-const content = (name: string) => fs.readFileSync(scratch.file(name));
+const sameDump = (text: string) => commonText(text).replace(/^# .*$/gm, '');
+function content(name: string): Buffer {
+  const bytes = fs.readFileSync(scratch.file(name));
+  for (const at of [0, bytes.length - 4096]) withoutFeatures(bytes.subarray(at));
+  return bytes;
+}
 
 onLoop.each([
   [512, 'internal'],
@@ -118,9 +128,9 @@ onLoop('a device that somebody holds exclusively is only touched on demand', asy
   const held = fs.openSync(device, fs.constants.O_RDONLY | fs.constants.O_EXCL);
   try {
     for (const [words, force] of [
-      [['dstate'], []],
+      [['invalidate'], []],
       [['apply-al'], []],
-      [['dstate'], ['--force']],
+      [['invalidate'], ['--force']],
     ] as const) {
       const here = await runHere(scratch, [...force, '-', 'v09', device, 'internal', ...words]);
       const there = reference(...force, REFERENCE_DEVICE, 'v09', device, 'internal', ...words);
@@ -132,6 +142,11 @@ onLoop('a device that somebody holds exclusively is only touched on demand', asy
         there.stderr,
       ]);
     }
+    // 9.22 asks before it only reads, too.
+    expect(await runHere(scratch, ['-', 'v09', device, 'internal', 'dstate'])).toMatchObject({
+      status: 0,
+      stderr: '',
+    });
   } finally {
     fs.closeSync(held);
   }

@@ -79,7 +79,8 @@ const WHOLE: readonly string[] = [
   '--force - v09 disk.img 0x100 dstate',
   '--force - v09 disk.img 255 dstate',
   '--force - v09 nowhere.img internal dstate',
-  '--force - v09 . internal dstate',
+  // Not dstate, for which later versions open it read-only.
+  '--force - v09 . internal outdate',
   '--force - v09 /dev/null internal dstate',
   '--force - v08 disk.img flex-external dstate',
   '--force - v07 disk.img 0 dstate',

@@ -51,7 +51,7 @@ test('changed options are set for what they belong to, peers that work last', as
 test('another disk: detach and attach; no disk: only detach', async () => {
   expect(await adjust(config.replace('/dev/vg/r1_0', '/dev/vg/NEW'), running())).toEqual([
     'drbdsetup detach --diskless 10',
-    'drbdmeta 10 v09 /dev/vg/md 3 repair-md',
+    'drbdmeta 10 v09 /dev/vg/md 3 --node-id=0 repair-md',
     'drbdmeta 10 v09 /dev/vg/md 3 apply-al',
     'drbdsetup attach 10 /dev/vg/NEW /dev/vg/md 3 --al-extents=6433',
   ]);
@@ -83,7 +83,7 @@ test('another minor: the new one exists before the old one goes', async () => {
     'drbdsetup peer-device-options r1 2 0 --set-defaults --c-max-rate=100M --bitmap=no',
     'drbdsetup detach --diskless 10',
     'drbdsetup del-minor 10',
-    'drbdmeta 20 v09 /dev/vg/md 3 repair-md',
+    'drbdmeta 20 v09 /dev/vg/md 3 --node-id=0 repair-md',
     'drbdmeta 20 v09 /dev/vg/md 3 apply-al',
     'drbdsetup attach 20 /dev/vg/r1_0 /dev/vg/md 3 --al-extents=6433',
   ]);

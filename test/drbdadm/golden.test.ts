@@ -2,7 +2,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import zlib from 'node:zlib';
-import { drbdadm, isCutOff, withoutAnnouncement, withoutTimeLimits } from './run-drbdadm';
+import { drbdadm, isCutOff, withoutAnnouncement } from './run-drbdadm';
 
 interface GoldenRun {
   readonly node: string;
@@ -27,7 +27,7 @@ const expectedEqualMessages = 2422;
 /** Runs with a file that has no end (docs/internals/differences.md). */
 const expectedCutOff = 9;
 
-const file = path.join(__dirname, '../../fixtures/drbdadm/golden-9.34.json.gz');
+const file = path.join(__dirname, '../../fixtures/drbdadm/golden-9.36.json.gz');
 
 function latin1(text: string): string {
   return Buffer.from(text, 'utf8').toString('latin1');
@@ -38,7 +38,7 @@ function withoutLegacyWarnings(stderr: string): string {
   return stderr.replace(/^.*: Warning: .* is deprecated, write .*\n/gm, '');
 }
 
-test('2,422 recorded runs of drbdadm 9.34: standard output and exit code are the same', async () => {
+test('2,422 recorded runs of drbdadm 9.36.2: standard output and exit code are the same', async () => {
   const golden = JSON.parse(zlib.gunzipSync(fs.readFileSync(file)).toString('utf8')) as Golden;
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-golden-'));
   const home = process.cwd();
@@ -63,7 +63,7 @@ test('2,422 recorded runs of drbdadm 9.34: standard output and exit code are the
           continue;
         }
         const here = (text: string): string => latin1(text).replaceAll('@DIR@', fs.realpathSync(directory));
-        const same = answer.exit === run.exit && withoutTimeLimits(answer.stdout) === here(run.stdout);
+        const same = answer.exit === run.exit && answer.stdout === here(run.stdout);
         if (same) equal += 1;
         else differing.push(`${name}: [${run.node}] ${run.args.join(' ')}`);
         const messages = withoutAnnouncement(here(run.stderr)).trimEnd();

@@ -3,8 +3,9 @@
  */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
-import { DeviceFlag } from '../../src/metadata/superblock-flags';
+import { DeviceFlag, MAGIC_09 } from '../../src/metadata/superblock-flags';
 import { type Layout } from '../../src/metadata/layout';
+import { bitsOnDevice } from '../../src/metadata/mark-extents';
 import { type Format } from '../../src/metadata/meta-record';
 import {
   layoutFor,
@@ -63,14 +64,28 @@ function runReference(scratch: ScratchHost, argv: readonly string[]): Outcome {
   return { status: result.status ?? 128, stdout: result.stdout, stderr: result.stderr };
 }
 
+/** Without what only one of the two versions prints: members, features, the counts of set bits, and two flags of a peer. */
+export const commonText = (text: string): string =>
+  text
+    .replace(/^(members|features|# bits-set).*\n/gm, '')
+    .replace(/((?:[0-9A-F]{16}:){4}[01](?::[01]){11}):0:0$/gm, '$1')
+    .replace(/^ +-< {2}The (bitmap fully records|out-of-sync bits were set).*\n/gm, '')
+    .replace(/( [|^])+$/gm, '');
+
+/** 9.22 writes zeros for the features and for the slot of the bookmark. */
+export function withoutFeatures(superblock: Buffer): Buffer {
+  return superblock.readUInt32BE(60) === MAGIC_09
+    ? superblock.fill(0, 24, 32).fill(0, 1428, 1432)
+    : superblock;
+}
+
 /** What differs between the released reference and its later versions, which ours follows. */
 function comparable(outcome: Outcome): { status: number; stdout: string } {
   return {
     status: outcome.status === 255 || outcome.status === 2 ? 1 : outcome.status,
-    stdout: outcome.stdout
+    stdout: commonText(outcome.stdout)
       .replace(/^# \d{4}-.*$/m, '# DATE')
       .replace(/^# \S+> drbdmeta .*$/m, '# COMMAND')
-      .replace(/^members 0x[0-9A-F]{16};\n/m, '')
       // 9.22 prints the flags of v08 as zero.
       .replace(/^ {4}flags 0x[0-9A-F]{8};\n}/m, '    flags;\n}'),
   };
@@ -88,8 +103,8 @@ class Comparison {
     this.layout = layoutFor(geometry);
   }
 
-  patch(offset: number, bytes: Uint8Array): void {
-    for (const name of ['ours.img', 'theirs.img']) {
+  patch(offset: number, bytes: Uint8Array, names = ['ours.img', 'theirs.img']): void {
+    for (const name of names) {
       const fd = fs.openSync(this.scratch.file(name), 'r+');
       fs.writeSync(fd, bytes, 0, bytes.length, offset);
       fs.closeSync(fd);
@@ -132,8 +147,19 @@ class Comparison {
     });
     const label = `${this.label}: ${[...options, ...words].join(' ')}`;
     expect({ label, ...rename(ours) }).toEqual({ label, ...rename(theirs) });
+    this.patch(this.layout.superblockByte, withoutFeatures(this.superblock()), ['ours.img']);
+    if (words[0] === 'restore-md') this.takeTheirPadding();
     this.sameBytes(label);
     return theirs;
+  }
+
+  /** Behind the device's last word, 9.22 restores as much as the dump's last slot has, and 9.36 as much as its longest. */
+  private takeTheirPadding(): void {
+    const { bitmapByte, bitmapAreaBytes } = this.layout;
+    const used =
+      Math.ceil(Number(this.superblock().readBigUInt64BE(0)) / 8 / 64) * 8 * this.geometry.maxPeers;
+    const length = Math.max(0, Math.min(8192, bitmapAreaBytes - used));
+    this.patch(bitmapByte + used, this.read('theirs.img', bitmapByte + used, length), ['ours.img']);
   }
 
   /** The meta data area and a piece before it; the rest of the device is never written. */
@@ -209,7 +235,14 @@ async function recovery(random: Random, geometry: Geometry, pair: Comparison): P
   pair.patch(layout.superblockByte, superblock);
   const extents = Math.ceil(sectors / 8192) + (random.chance(0.2) ? 3 : 0);
   pair.patch(layout.alByte, randomActivityLog(random, geometry, Math.max(extents, 1)));
-  pair.patch(layout.bitmapByte, randomBitmap(random, meaningfulBitmapBytes(geometry, sectors)));
+  const bitmap = randomBitmap(random, meaningfulBitmapBytes(geometry, sectors));
+  // The apply-al of 9.22 also sets bits past the end of the device. These are set already.
+  const words = new Uint32Array(bitmap.buffer);
+  words.forEach(
+    (word, at) =>
+      (words[at] = word | ~bitsOnDevice(32 * Math.floor(at / geometry.maxPeers), Math.ceil(sectors / 8))),
+  );
+  pair.patch(layout.bitmapByte, bitmap);
   await pair.both(['dump-md']);
   await pair.both(['apply-al']);
   await pair.both(['apply-al']);
@@ -239,12 +272,13 @@ function breakText(random: Random, text: string): string {
   return text.slice(0, at) + piece + text.slice(at + random.below(4));
 }
 
-/** The bitmap UUID and two flags of v08. conversion.test.ts shows that ours keeps them. */
+/** What 9.22 does not give to every peer of v09, and the flag from which later versions tell a crashed Primary. */
 function clearWhatTheReferenceLoses(pair: Comparison): void {
   const superblock = pair.superblock();
   superblock.writeBigUInt64BE(0n, 16);
   superblock.writeUInt32BE(
-    superblock.readUInt32BE(56) & ~(DeviceFlag.FULL_SYNC | DeviceFlag.PEER_OUT_DATED),
+    superblock.readUInt32BE(56) &
+      ~(DeviceFlag.FULL_SYNC | DeviceFlag.PEER_OUT_DATED | DeviceFlag.CONNECTED_IND | DeviceFlag.PRIMARY_IND),
     56,
   );
   pair.patch(pair.layout.superblockByte, superblock);

@@ -2,6 +2,7 @@
 import fs from 'node:fs';
 import { crc32c } from 'node:zlib';
 import { AL_BLOCK_BYTES, encodeAlTransaction } from '../../src/metadata/activity-log';
+import { BookmarkFlag, NO_BOOKMARK } from '../../src/metadata/bookmark';
 import { INDEX_FLEX_EXTERNAL, INDEX_INTERNAL } from '../../src/metadata/layout';
 import { decodeRecord, encodeRecord, type MetaRecord } from '../../src/metadata/meta-record';
 import { DeviceFlag, PeerFlag } from '../../src/metadata/superblock-flags';
@@ -81,11 +82,6 @@ class Disk {
     encodeAlTransaction(transaction, ring.subarray(0, AL_BLOCK_BYTES), crc32c);
     this.write(layoutFor(this.geometry).alByte, ring);
   }
-  /** As DRBD 9.3.5 leaves it after cbt-start: feature bits, and a bookmark in slot 0. */
-  startTracking(): void {
-    for (const offset of [31, 1399])
-      this.write(layoutFor(this.geometry).superblockByte + offset, Uint8Array.of(7));
-  }
   run(...command: string[]) {
     return runHere(scratch, [
       '--force',
@@ -128,7 +124,7 @@ describe.each(['internal', 'flex-external'])('%s meta data', (place) => {
     await disk.createMd('v09');
     const { peers } = disk.record;
     expect(new Set(peers.map(({ bitmapUuid }) => bitmapUuid))).toEqual(new Set([BITMAP_UUID]));
-    expect(peers.slice(0, 3).map(({ flags }) => flags)).toEqual([PeerFlag.OUTDATED, PeerFlag.OUTDATED, 0]);
+    expect(new Set(peers.map(({ flags }) => flags))).toEqual(new Set([PeerFlag.OUTDATED]));
     expect(disk.setWords()).toEqual([7]);
   });
 
@@ -143,17 +139,17 @@ describe.each(['internal', 'flex-external'])('%s meta data', (place) => {
     expect(disk.setWords()).toEqual(Array.from({ length: 32 }, (_, word) => WORDS - 32 + word));
   });
 
-  test('from v08, a full sync that was due sets every bit', async () => {
+  test('from v08, a full sync that was due is due for every peer', async () => {
     const disk = await Disk.created('v08', place);
     disk.change((record) => (record.flags |= DeviceFlag.FULL_SYNC));
     await disk.createMd('v09');
-    expect(disk.setWords().length).toBe(WORDS);
+    expect(disk.record.peers.every(({ flags }) => flags === PeerFlag.FULL_SYNC)).toBe(true);
   });
 
   test.each([
     [1, 0],
     [3, 2],
-  ])('to v08 from %i slots, the peer keeps its UUID, flags and bits', async (slots, slot) => {
+  ])('to v08 from %i slots, the peer keeps its UUID and flags, and loses no bit', async (slots, slot) => {
     const disk = await Disk.created('v09', place, slots);
     disk.change((record) => [setPeer(record, 1, slot, PeerFlag.OUTDATED), (record.nodeId = 0)]);
     const words = [0, 5, 2 ** 18 - 1, 2 ** 18, WORDS - 1];
@@ -162,7 +158,8 @@ describe.each(['internal', 'flex-external'])('%s meta data', (place) => {
     await disk.createMd('v08');
     expect(disk.record.peers[0]?.bitmapUuid).toBe(BITMAP_UUID);
     expect(disk.record.flags).toBe(DeviceFlag.AL_CLEAN | DeviceFlag.PEER_OUT_DATED);
-    expect(disk.setWords()).toEqual(words);
+    if (slots === 1) expect(disk.setWords()).toEqual(words);
+    else expect(disk.setWords().length).toBe(WORDS);
   });
 });
 
@@ -170,19 +167,25 @@ test('two peers do not fit into v08', async () => {
   const disk = await Disk.created('v09', 'internal', 2);
   disk.change((record) => [setPeer(record, 1, 0), setPeer(record, 4, 1)]);
   expect(await disk.createMd('v08')).toMatchObject({
-    status: 20,
+    status: 10,
     changes: 0,
-    stderr: expect.stringMatching(/node ids 1, 4,[^]*drbdadm forget-peer/),
+    stderr: expect.stringMatching(/node id 1 owns[^]*node id 4 owns[^]*--peers/),
   });
 });
 
-test('nor does a bitmap of larger blocks', async () => {
-  const disk = await Disk.created('v09', 'flex-external', 1, '--bitmap-block-size=64k');
-  expect(await disk.createMd('v08')).toMatchObject({
-    status: 20,
-    changes: 0,
-    stderr: expect.stringContaining('bitmap-block-size of 65536'),
-  });
+test("to v08 without a slot, the peer is not the node's own entry", async () => {
+  const disk = await Disk.created('v09', 'internal');
+  disk.change((record) => [setPeer(record, 1, -1), (record.nodeId = 0)]);
+  await disk.createMd('v08');
+  expect(disk.record.peers[0]?.bitmapUuid).toBe(BITMAP_UUID);
+});
+
+test('an activity log that is replaced before it was applied costs a full sync', async () => {
+  const disk = await Disk.created('v08', 'flex-external');
+  disk.change((record) => (record.flags = DeviceFlag.PRIMARY_IND));
+  expect((await disk.createMd('v09', 1, '--al-stripes=2')).stderr).toContain(
+    'marking the whole device out-of-sync',
+  );
 });
 
 test('apply-al counts no bit beyond the end of the device', async () => {
@@ -208,11 +211,10 @@ test.each([
   expect(disk.setWords()).toHaveLength(words);
 });
 
-test("the slot of DRBD's changed block tracking does not become an unused one with too few bits", async () => {
+test("to v08, the bookmark's slot does not become the peer's with too few bits", async () => {
   const disk = await Disk.created('v09', 'internal');
-  disk.startTracking();
-  expect(await disk.run('dstate')).toMatchObject({ status: 0, changes: 0 });
-  expect(await disk.run('apply-al')).toMatchObject({ status: 0 });
+  disk.change((record) => (record.bookmark = { ...NO_BOOKMARK, flags: BookmarkFlag.IN_USE, bitmapIndex: 0 }));
+  await disk.createMd('v08');
   expect(disk.setWords().length).toBe(WORDS);
 });
 

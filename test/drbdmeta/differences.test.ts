@@ -95,7 +95,7 @@ test('create-md refuses a bitmap block size for indexed meta data', async () => 
   ]);
   expect([result.status, result.stderr, result.changes]).toEqual([
     10,
-    'bitmap-block-size must be 4k with indexed meta data\n',
+    expect.stringContaining('takes only 32 KB and 4096 bytes per bitmap'),
     0,
   ]);
 });
@@ -161,12 +161,14 @@ test('more than 2^32 words of bitmap are counted exactly', () => {
   const writer = new DumpWriter((bytes) => (text += Buffer.from(bytes).toString('latin1')));
   const buffers = 640;
   const length = wordsPerBuffer(1);
-  const printer = new BitmapSlotPrinter(writer, buffers * length, 1, true);
+  const printer = new BitmapSlotPrinter(writer, buffers * length, 1, 0);
   for (let i = 0; i < buffers; i++) printer.segment({ length, words: undefined, value: 0 });
   printer.end();
   writer.end();
   expect(buffers * length).toBeGreaterThan(2 ** 32);
-  expect(text).toBe(`{\n   # at 0kB\n    ${(buffers * length) / 2} times 0x0000000000000000;\n}\n`);
+  expect(text).toBe(
+    `bitmap[0] {\n   # at 0kB\n    ${(buffers * length) / 2} times 0x0000000000000000;\n}\n# bits-set[0] 0;\n`,
+  );
 });
 
 test('a dump that HEAD made is restored with its members', async () => {

@@ -90,8 +90,9 @@ export function randomGeometry(random: Random): Geometry {
     index,
     deviceBytes: base + odd,
     maxPeers: format === 'v09' ? random.pick([1, 1, 2, 3, 5, 7, 16, 31]) : 1,
-    alStripes: stripes,
-    alStripeSize4k: size,
+    // Only 9.22 takes another activity log with an index.
+    alStripes: index >= 0 ? 1 : stripes,
+    alStripeSize4k: index >= 0 ? 8 : size,
   };
 }
 

@@ -2,7 +2,6 @@ import crypto from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
 import zlib from 'node:zlib';
-import { initializedAlBlock } from '../../src/metadata/activity-log';
 import { goldenFolder, goldenImages, goldenRegion } from '../metadata/golden-images';
 import { runHere, ScratchHost } from './scratch-host';
 
@@ -32,44 +31,13 @@ const golden: { restore_base: string; cases: GoldenCase[] } = JSON.parse(
 
 type Expectation = ReturnType<typeof expected>;
 
-const TELLS_MARKED = (wanted: Expectation): Expectation => ({
-  ...wanted,
-  stderr: wanted.stderr.replace('additional 0 KB', 'additional 84 MB'),
-});
 const WRITES_NOTHING = (wanted: Expectation): Expectation => ({ ...wanted, sha256: 'unchanged' });
-const FREES_SLOT = (wanted: Expectation): Expectation => ({
-  ...wanted,
-  stderr: wanted.stderr.replace(/^.* not implemented\.\nDo it with .*\n/m, ''),
-});
 
 /** Command lines whose result differs on purpose (docs/internals/differences.md), and what it is instead. */
 const DIFFERENT = new Map<number, (wanted: Expectation) => Expectation>([
-  [165, TELLS_MARKED],
-  [201, TELLS_MARKED],
-  [202, TELLS_MARKED],
   [306, WRITES_NOTHING],
   [308, WRITES_NOTHING],
   [322, WRITES_NOTHING],
-  ...[104, 168, 178, 188, 198].map((line) => [line, FREES_SLOT] as const),
-  // The only one of them whose peer has a slot.
-  [
-    158,
-    (wanted) => ({
-      ...FREES_SLOT(wanted),
-      sha256: 'a47cb3437ca791d20a487576a3d21223718a872f37d45c76e914853087450580',
-    }),
-  ],
-  // Another bitmap block size: the layout is computed anew.
-  [
-    314,
-    (wanted) => ({
-      rc: 0,
-      stdout: 'Successfully restored meta data\n',
-      stderr: wanted.stderr.replace(/strange bm_offset[^]*$/, ''),
-      sha256: '9bb8f535f8417555052442effc3f2b576e7fd370ee09208176a3f00590d2ca7f',
-      lkbd: { 'drbd-minor--1.lkbd': '67108864\tdisk.img\n' },
-    }),
-  ],
 ]);
 
 const images = new Map(goldenImages().map((image) => [image.id, image]));
@@ -137,20 +105,9 @@ function lastKnownFiles(): Record<string, string> {
   );
 }
 
-/** The recordings are older than drbd-utils 9.35, since which restore-md writes an empty activity log. */
-function eraseEmptyLog(): void {
-  const fd = fs.openSync(scratch.file('disk.img'), 'r+');
-  const [block, empty] = [Buffer.alloc(4096), initializedAlBlock()];
-  const isEmptyAt = (at: number): boolean => fs.readSync(fd, block, 0, 4096, at) > 0 && block.equals(empty);
-  for (let at = fs.fstatSync(fd).size - 8192; isEmptyAt(at); at -= 4096) fs.writeSync(fd, ZEROS, 0, 4096, at);
-  fs.closeSync(fd);
-}
-
 async function outcome(test: GoldenCase): Promise<object> {
   prepare(test);
   const result = await runHere(scratch, test.args);
-  if (result.status === 0 && test.args.includes('restore-md') && test.image.startsWith('blank:'))
-    eraseEmptyLog();
   return {
     rc: result.status,
     stdout: normal(result.stdout),
@@ -163,15 +120,8 @@ async function outcome(test: GoldenCase): Promise<object> {
 function expected(result: GoldenResult) {
   return {
     rc: result.rc,
-    // The recordings are older than convert-dump.
-    stdout: normal(result.stdout).replace(
-      '  verify-dump file\n',
-      '$&  convert-dump file [--peers {val}] [--bitmap-slots {val}] [--bitmap-block-size {val}]\n',
-    ),
-    stderr: result.stderr.replace(
-      '--bitmap-block-size option is only allowed with create-md',
-      '$& and convert-dump',
-    ),
+    stdout: normal(result.stdout),
+    stderr: result.stderr,
     sha256: result.image_changed ? result.image_sha256 : 'unchanged',
     lkbd: result.lkbd ?? {},
   };

@@ -1,5 +1,8 @@
 import fs from 'node:fs';
 import { goldenImages, goldenRegion, goldenText, type GoldenImage } from '../metadata/golden-images';
+import { bitsOnDevice } from '../../src/metadata/mark-extents';
+import { decodeRecord } from '../../src/metadata/meta-record';
+import { withoutFeatures } from './compare-with-reference';
 import { runHere, ScratchHost, type RunResult } from './scratch-host';
 
 const scratch = new ScratchHost();
@@ -18,6 +21,8 @@ function readRegion(image: GoldenImage): Buffer {
   const fd = fs.openSync(scratch.file('disk.img'), 'r');
   fs.readSync(fd, region, 0, region.length, image.region_offset);
   fs.closeSync(fd);
+  // The images are older than the features. recorded-sessions.test.ts compares these bytes.
+  for (const at of [0, region.length - 4096]) withoutFeatures(region.subarray(at));
   return region;
 }
 
@@ -88,6 +93,20 @@ test('commands of the reference make the golden images from blank devices', asyn
 /** Where 9.22 and not HEAD shows what is right (docs/internals/differences.md). */
 const AFTER: Readonly<Record<string, string>> = { 'v09-dirty-al-last-extent': '922' };
 
+/** The apply-al that made the images set bits past the end of the device. That of 9.36 leaves them as they were. */
+function takeBitsPastTheEnd(region: Buffer, before: Uint8Array, { format }: GoldenImage): void {
+  const record = decodeRecord(format === 'v08' ? 'v08' : 'v09', region.subarray(-4096));
+  const bits = Math.ceil((record.effectiveSize * 512) / record.bmBytesPerBit);
+  const [start = 0, end = 0] = [record.bmOffset, record.alOffset].map(
+    (sector) => region.length - 4096 + sector * 512,
+  );
+  const old = Buffer.from(before);
+  for (let at = start; at < end; at += 4) {
+    const mask = bitsOnDevice(32 * Math.floor((at - start) / 4 / record.bmMaxPeers), bits);
+    region.writeInt32LE((region.readInt32LE(at) & mask) | (old.readInt32LE(at) & ~mask), at);
+  }
+}
+
 test('apply-al turns the dirty golden images into the golden images after it', async () => {
   let compared = 0;
   for (const after of images) {
@@ -109,6 +128,7 @@ test('apply-al turns the dirty golden images into the golden images after it', a
         before.region_bytes - 4096 + 16,
         before.region_bytes - 4096 + 24,
       );
+    if (stem.startsWith('kernel')) takeBitsPastTheEnd(wanted, goldenRegion(before), after);
     expect([after.id, readRegion(after).equals(wanted)]).toEqual([after.id, true]);
     compared++;
   }

@@ -14,7 +14,7 @@ describe('man/drbdmeta.8', () => {
     const words = new Set(page.split(/[\s",|[\]]+/));
     for (const name of COMMANDS.keys()) expect([name, words.has(name)]).toEqual([name, true]);
     for (const name of optionNames) expect([name, words.has(`--${name}`)]).toEqual([name, true]);
-    expect([COMMANDS.size, optionNames.length]).toEqual([20, 24]);
+    expect([COMMANDS.size, optionNames.length]).toEqual([21, 30]);
   });
 
   withPrograms('groff')('is formatted without a warning', () => {

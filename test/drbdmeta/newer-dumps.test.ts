@@ -1,5 +1,9 @@
-/** Dumps of drbd-utils 9.35 and later, and convert-dump. */
+/** What dumps keep: features, the bookmark and udrbd's own records; and convert-dump. */
 import fs from 'node:fs';
+import { MARKER_REGIONS } from '../../src/metadata/change-marker';
+import { type OwnRecords } from '../../src/metadata/own-records';
+import { NO_STAMP } from '../../src/metadata/stamps';
+import { decodeSuperblock09, encodeSuperblock09 } from '../../src/metadata/superblock-09';
 import { runHere, ScratchHost } from './scratch-host';
 
 const scratch = new ScratchHost();
@@ -22,7 +26,6 @@ beforeAll(async () => {
   scratch.blank('disk.img', 16 << 20);
   await run('v09', 'create-md', '2');
   dump = (await run('v09', 'dump-md')).stdout
-    .replace(/^members .*\n/m, '$&features 0x0000000000000007;\n')
     .replace(/(peer\[1\] {\s*bitmap-index) -1;\s*bitmap-uuid \w+/, '$1 1; bitmap-uuid 0x00000000000000AA')
     .replace(/la-size-sect \d+/, 'la-size-sect 8000')
     .replace(
@@ -31,33 +34,78 @@ beforeAll(async () => {
     );
 });
 
-test('restore-md takes the features, and claims none of them on the disk', async () => {
-  expect(await withDump(dump, 'v09', 'restore-md')).toMatchObject({ status: 0 });
-  const { stdout } = await run('v09', 'dump-md');
-  expect(stdout).not.toContain('features');
-  expect(setIn(stdout, 'bitmap[0]')).toEqual(['0x0000000000000004']);
-});
-
-test("a bookmark's slot is restored with all bits set, since a new peer would take it for all changes since day 0", async () => {
-  const id = '0x0000000000000001';
-  const bookmark = `cbt-bookmark { id ${id}; bitmap-uuid ${id}; bitmap-dagtag ${id}; since 5; flags 0x00000001; bitmap-index 0; }`;
-  const answer = await withDump(dump.replace('la-size-sect', `${bookmark}\n$&`), 'v09', 'restore-md');
-  expect(answer).toMatchObject({
-    status: 0,
-    stderr: expect.stringContaining('bookmark of cbt-start is not restored'),
-  });
-  expect(setIn((await run('v09', 'dump-md')).stdout, 'bitmap[0]')).toEqual(['0xFFFFFFFFFFFFFFFF']);
-});
-
-test("dump-md shows the kernel's features and bookmark", async () => {
-  await withDump(dump, 'v09', 'restore-md');
+const stored = () => decodeSuperblock09(fs.readFileSync(scratch.file('disk.img')).subarray(-4096));
+function store(changes: object): void {
   const image = fs.readFileSync(scratch.file('disk.img'));
-  const superblock = image.subarray(-4096);
-  [superblock[31], superblock[1399], superblock[1427]] = [7, 9, 1];
+  image.set(encodeSuperblock09({ ...stored(), ...changes }), image.length - 4096);
   fs.writeFileSync(scratch.file('disk.img'), image);
-  expect((await run('v09', 'dump-md')).stdout).toMatch(
-    /^features 0x0+7;\n[^]*^cbt-bookmark {\n {4}id 0x0+9;/m,
-  );
+}
+
+test('a dump of 0.2, which has no features, is restored without any', async () => {
+  expect(await withDump(dump.replace(/^features .*\n/m, ''), 'v09', 'restore-md')).toMatchObject({
+    status: 0,
+  });
+  expect(stored().features).toBe(0n);
+  expect(setIn((await run('v09', 'dump-md')).stdout, 'bitmap[0]')).toEqual(['0x0000000000000004']);
+});
+
+test('an unknown feature is not kept', async () => {
+  await withDump(dump.replace(/(?<=^features 0x0+)07;/m, '17;'), 'v09', 'restore-md');
+  expect(stored().features).toBe(7n);
+});
+
+const OWN: Required<OwnRecords> = {
+  verifyFindings: [{ node: 1, from: 5, end: 9 }],
+  disputed: [{ from: 20, end: 21 }],
+  lostSectors: Array.from({ length: 60 }, (_, index) => ({ sector: 100 * index, sectors: 8 })),
+  changeMarker: {
+    saves: 2,
+    file: 3n,
+    session: 4n,
+    size: 4096000,
+    regions: new Uint8Array(MARKER_REGIONS / 8).fill(5),
+  },
+  stamps: Array.from({ length: 32 }, (_, node) =>
+    node === 0 ? NO_STAMP : { given: node, seen: 7, wasSetBack: false },
+  ),
+  copyRecord: { sources: 2, comparedUpTo: 64 },
+  label: { resource: 'r0', volume: 1 },
+};
+const bookmark = {
+  id: 0xa1n,
+  bitmapUuid: 6n,
+  bitmapDagtag: 8n,
+  since: 1_800_000_000n,
+  flags: 1,
+  bitmapIndex: 0,
+};
+
+describe.each([[[]], [['--json']]])('dump-md %s', (options) => {
+  let full = '';
+  beforeEach(async () => {
+    await withDump(dump, 'v09', 'restore-md');
+    store({ ...OWN, bookmark });
+    full = (await run('v09', 'dump-md', ...options)).stdout;
+  });
+
+  test("keeps the bookmark and all of udrbd's records", async () => {
+    const before = stored();
+    await run('v09', 'wipe-md');
+    expect(await withDump(full, 'v09', 'restore-md')).toMatchObject({ status: 0 });
+    expect(stored()).toEqual(before);
+    expect(stored()).toMatchObject({ ...OWN, bookmark, features: 7n });
+  });
+
+  test('does not bring back the marker of backups after the disk has been used', async () => {
+    store({ changeMarker: { ...OWN.changeMarker, file: 9n } });
+    await withDump(full, 'v09', 'restore-md');
+    expect([stored().changeMarker, stored().lostSectors]).toEqual([undefined, OWN.lostSectors]);
+  });
+
+  test('is refused with a damaged record', async () => {
+    const answer = await withDump(full.replace(/(3584 \w+)\w/, '$1'), 'v09', 'restore-md');
+    expect(answer).toMatchObject({ status: 10, changes: 0, stderr: expect.stringContaining('udrbd-bytes') });
+  });
 });
 
 test('convert-dump to larger blocks and back loses no bit, and sets none past the end', async () => {

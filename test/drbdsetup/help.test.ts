@@ -4,12 +4,6 @@ import { commandXml } from '../../src/drbdsetup/help-xml';
 import { drbdsetupCommandNames } from '../../src/options/catalogue';
 import { fixture } from './golden-state';
 
-/** Of drbd-utils 9.36; the recordings are of 9.34. */
-const NEWER_OPTION = {
-  text: ' [--flush-to-peers={yes|no}]',
-  xml: /\t<option name="flush-to-peers".*?<\/option>\n/s,
-};
-
 describe('help', () => {
   it('is the usage of the real tool', () => {
     expect(usageText('drbdsetup', 80)).toBe(fixture('usage.txt'));
@@ -18,12 +12,12 @@ describe('help', () => {
   it('is the real one for every command, as text and as XML', () => {
     const texts = fixture('help-all.txt').split('-----\n').slice(0, -1);
     const xml = fixture('xml-help-all.txt').split(/(?<=<\/command>\n)/);
-    expect([texts.length, xml.length]).toEqual([48, 48]);
+    expect([texts.length, xml.length]).toEqual([52, 52]);
     for (const [index, name] of drbdsetupCommandNames().entries()) {
       const command = findCommand(name);
       if (command === undefined) throw new Error(name);
-      expect(commandHelp(command, 'drbdsetup', 80).replace(NEWER_OPTION.text, '')).toBe(texts[index]);
-      expect(commandXml(command).replace(NEWER_OPTION.xml, '')).toBe(xml[index]);
+      expect(commandHelp(command, 'drbdsetup', 80)).toBe(texts[index]);
+      expect(commandXml(command)).toBe(xml[index]);
     }
     process.stderr.write(`compared help and XML of ${drbdsetupCommandNames().length} commands\n`);
   });

@@ -1,5 +1,6 @@
 import fs from 'node:fs';
 import path from 'node:path';
+import { currentTree } from '../conformance/current-release';
 import { runInstrumented } from './instrumented';
 
 const name = 'name:some-resource';
@@ -92,10 +93,10 @@ async function outputOf(folder: string, { command }: ScriptCase): Promise<string
 }
 
 // tests/v9 of a drbd-utils checkout.
-/** How many commands the tests of 9.34 have, and those of 9.22, which Debian's source package holds. */
+/** How many commands the tests of 9.36.2 have, and those of 9.22, which Debian's source package holds. */
 const COMMANDS = 29;
 const COMMANDS_OF_9_22 = 24;
-const folder = process.env.DRBD_UTILS_TESTS;
+const folder = currentTree ? `${currentTree}/tests/v9` : process.env.DRBD_UTILS_TESTS;
 if (folder === undefined) {
   process.stderr.write(
     "SKIPPED: DRBD_UTILS_TESTS is not set, drbd-utils' own message scripts were not run\n",

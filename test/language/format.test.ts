@@ -13,7 +13,7 @@ function formatted(text: string): string {
 
 const golden: { cases: { config: string }[] } = JSON.parse(
   zlib
-    .gunzipSync(fs.readFileSync(path.join(__dirname, '../../fixtures/drbdadm/golden-9.34.json.gz')))
+    .gunzipSync(fs.readFileSync(path.join(__dirname, '../../fixtures/drbdadm/golden-9.36.json.gz')))
     .toString('utf8'),
 );
 const wellFormed = golden.cases

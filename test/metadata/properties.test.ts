@@ -1,4 +1,5 @@
 import { crc32c } from 'node:zlib';
+import { KNOWN_FEATURES } from '../../src/metadata/superblock-flags';
 import * as fc from 'fast-check';
 import {
   AL_BLOCK,
@@ -35,7 +36,8 @@ test('any 4096 bytes decode, and what was decoded survives encoding', async () =
   await fc.assert(
     fc.property(block, (bytes) => {
       const once = decodeSuperblock09(bytes);
-      // Sizes beyond 2^53 are rounded, peer flag 31 lives in memory only.
+      // Sizes beyond 2^53 are rounded, peer flag 31 lives in memory only, unknown features are dropped.
+      once.features &= KNOWN_FEATURES;
       once.effectiveSize %= 2 ** 50;
       for (const peer of once.peers) peer.flags &= 0x7fffffff;
       expect(decodeSuperblock09(encodeSuperblock09(once))).toEqual(once);
@@ -49,8 +51,9 @@ test('a superblock decoded and encoded by hand is what the table says', async ()
     fc.property(block, fc.array(fc.nat(1023), { maxLength: 40 }), (bytes, empty) => {
       // Most fields are zero on real disks.
       for (const word of empty) bytes.fill(0, word * 4, word * 4 + 64);
-      const sb = decodeSuperblock09(bytes);
+      const sb = { ...decodeSuperblock09(bytes), bookmark: undefined };
       expect(sb).toEqual(decodeFields(SUPERBLOCK_09, bytes));
+      sb.features &= KNOWN_FEATURES;
       const peers = sb.peers.map((peer) => ({ ...peer, flags: (peer.flags & 0x7fffffff) >>> 0 }));
       expect(encodeSuperblock09(sb)).toEqual(encodeFields(SUPERBLOCK_09, { ...sb, peers }, 4096));
     }),
@@ -279,8 +282,7 @@ function printed(record: MetaRecord, slots: readonly Uint32Array[]): string {
   );
   const part = wordsPerBuffer(slots.length);
   slots.forEach((words, slot) => {
-    writer.text(`bitmap[${slot}] `);
-    const printer = new BitmapSlotPrinter(writer, words.length, slots.length, false);
+    const printer = new BitmapSlotPrinter(writer, words.length, slots.length, slot);
     for (let at = 0; at < words.length; at += part) {
       const piece = words.subarray(at, at + part);
       printer.segment({ length: piece.length, words: piece, value: 0 });

@@ -74,7 +74,15 @@ test('the fresh superblock is the one that create-md writes', () => {
   if (image === undefined) throw new Error('fixture missing');
   const { block, layout } = open09(image);
   const { mdSizeSect, alOffset, bmOffset } = layout;
-  const fresh = { ...freshSuperblock09(3), mdSizeSect, alOffset, bmOffset };
+  // The image is older than the features and the bookmark.
+  const fresh = {
+    ...freshSuperblock09(3),
+    mdSizeSect,
+    alOffset,
+    bmOffset,
+    features: 0n,
+    bookmark: undefined,
+  };
   expect(Buffer.from(encodeSuperblock09(fresh)).equals(block)).toBe(true);
 });
 

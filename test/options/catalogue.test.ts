@@ -34,7 +34,7 @@ describe('grammar/options.json', () => {
   });
 
   it('lists for every drbdsetup command only options that name that command', () => {
-    expect(drbdsetupCommandNames()).toHaveLength(48);
+    expect(drbdsetupCommandNames()).toHaveLength(52);
     for (const name of drbdsetupCommandNames()) expect(drbdsetupCommand(name)?.name).toBe(name);
   });
 

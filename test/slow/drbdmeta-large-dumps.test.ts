@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { computeLayout, INDEX_INTERNAL } from '../../src/metadata/layout';
-import { REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
+import { commonText, REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
 import { Random } from '../drbdmeta/generated-images';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
 import { reportMissing } from '../programs';
@@ -35,28 +35,12 @@ function mixedWords(random: Random, count: number): Uint32Array {
   return words;
 }
 
-/** The dump without what differs on purpose: date, command, members. */
-function digest(pieces: readonly Buffer[]): { bytes: number; sha256: string } {
-  const [first = Buffer.alloc(0), ...others] = pieces;
-  const head = first
-    .toString('latin1')
+/** The dump without its date, its command and what only one of the releases prints. */
+function digest(file: string): { bytes: number; sha256: string } {
+  const text = commonText(fs.readFileSync(file, 'latin1'))
     .replace(/^# \d{4}-.*$/m, '')
-    .replace(/^# \S+> drbdmeta .*$/m, '')
-    .replace(/^members 0x[0-9A-F]{16};\n/m, '');
-  const hash = crypto.createHash('sha256').update(head, 'latin1');
-  let bytes = head.length;
-  for (const piece of others) {
-    hash.update(piece);
-    bytes += piece.length;
-  }
-  return { bytes, sha256: hash.digest('hex') };
-}
-
-/** Whole lines in the first piece, so that both heads are cut alike. */
-function readPieces(file: string): Buffer[] {
-  const all = fs.readFileSync(file);
-  const head = all.indexOf('bitmap[0]');
-  return [all.subarray(0, head), all.subarray(head)];
+    .replace(/^# \S+> drbdmeta .*$/m, '');
+  return { bytes: text.length, sha256: crypto.createHash('sha256').update(text, 'latin1').digest('hex') };
 }
 
 compare.each([
@@ -102,7 +86,5 @@ compare.each([
   });
   fs.closeSync(ours);
   expect(result.status).toBe(0);
-  expect(digest(readPieces(scratch.file('ours.txt')))).toEqual(
-    digest(readPieces(scratch.file('theirs.txt'))),
-  );
+  expect(digest(scratch.file('ours.txt'))).toEqual(digest(scratch.file('theirs.txt')));
 });

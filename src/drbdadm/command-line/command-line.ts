@@ -6,7 +6,6 @@ import {
   type ScannedOption,
   scanOptions,
 } from '../../options/getopt-long';
-import { whyNotOffered } from '../../options/not-offered';
 import { backEndCode, backEndLongOptions, backEndOptions } from './option-contexts';
 
 export interface BackEndText {
@@ -249,17 +248,12 @@ function finish(draft: Draft, words: Words, program: string): ParsedCommandLine 
   if (command === undefined) {
     const first = words.unknown[0];
     if (first === undefined) return { kind: 'help', warnings, complaint: 'No command specified' };
-    const lacking = whyNotOffered(program, [first]);
-    if (lacking !== undefined) return { kind: 'failure', messages: [...warnings, lacking], exitCode: 1 };
     const messages = [...warnings, `${program}: Unknown command '${first}'`];
     return { kind: 'failure', messages, exitCode: 1, unknownCommand: first };
   }
   const bad = unsuitableOption(command, draft.longOptions);
   if (bad !== undefined) {
-    const messages = [
-      whyNotOffered(program, [command.name, `--${bad}`]) ?? `${program}: unrecognized option '--${bad}'`,
-      `try '${program} help ${command.name}'`,
-    ];
+    const messages = [`${program}: unrecognized option '--${bad}'`, `try '${program} help ${command.name}'`];
     return { kind: 'failure', messages: [...warnings, ...messages], exitCode: 1 };
   }
   if (draft.filesToTest.length > 0 && !['dump', 'dump-xml', 'sh-nop'].includes(command.name)) {
@@ -313,8 +307,7 @@ export function parseCommandLine(
     warnings: [],
   };
   for (const option of scan.options) {
-    const lacking = option.kind === 'bad' ? whyNotOffered(program, scan.operands.slice(0, 1)) : undefined;
-    const end = lacking === undefined ? takeOption(draft, option, program, port) : new Refusal([lacking], 1);
+    const end = takeOption(draft, option, program, port);
     if (end === 'version') return { kind: 'version', warnings: draft.warnings };
     if (end !== undefined)
       return { kind: 'failure', messages: [...draft.warnings, ...end.messages], exitCode: end.exitCode };

@@ -59,7 +59,7 @@ const shell = { level: 'shell' } as const;
 const expert = { level: 'expert' } as const;
 
 const configuring: readonly CommandDescription[] = [
-  command('attach', { ...volume, marks: 'd', limit: 'medium', context: 'attach' }),
+  command('attach', { ...volume, marks: 'd', limit: 'medium', context: 'attach_adm' }),
   command('disk-options', { ...volume, marks: 'd', limit: 'medium', context: 'attach' }),
   command('detach', { ...volume, marks: 'd', limit: 'medium', context: 'detach_cmd' }),
   command('new-peer', { marks: 'pi', context: 'new_peer' }),
@@ -155,6 +155,11 @@ const forExperts: readonly CommandDescription[] = [
   command('del-minor', { ...expert, ...volume }),
   command('suspend-io', { ...expert, ...volume, limit: 'medium', context: 'suspend_io' }),
   command('resume-io', { ...expert, ...volume }),
+  command('cbt-flush', { ...expert, volumes: 'required', limit: 'medium' }),
+  command('cbt-start', { ...expert, volumes: 'required', limit: 'medium', context: 'cbt_start' }),
+  command('cbt-stop', { ...expert, volumes: 'required', limit: 'medium' }),
+  command('cbt-status', { ...expert, volumes: 'required' }),
+  command('cbt-dump', { ...expert, volumes: 'required', marks: 'd', limit: 'medium', context: 'cbt_dump' }),
   command('set-gi', { ...expert, volumes: 'required', marks: 'pd', limit: 'long', context: '*' }),
   command('new-current-uuid', { ...expert, volumes: 'required', context: 'new_current_uuid_cmd' }),
   command('check-resize', { ...expert, ...volume, limit: 'medium' }),

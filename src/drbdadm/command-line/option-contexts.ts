@@ -11,6 +11,7 @@ export interface BackEndOption {
 
 const contexts: readonly OptionContext[] = [
   'attach',
+  'attach_adm',
   'detach_cmd',
   'new_peer',
   'disconnect_cmd',
@@ -34,6 +35,8 @@ const contexts: readonly OptionContext[] = [
   'repair_md',
   'device_options',
   'suspend_io',
+  'cbt_start',
+  'cbt_dump',
   'new_current_uuid_cmd',
 ];
 const contextNames = new Map<string, OptionContext>(contexts.map((name) => [name, name]));

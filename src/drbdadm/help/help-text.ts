@@ -14,7 +14,7 @@ export interface ProgramVersion {
 }
 
 /** The release whose command line and output we have. */
-export const utilitiesVersion = '9.34.0';
+export const utilitiesVersion = '9.36.2';
 
 const apiVersion = 2;
 

@@ -20,6 +20,7 @@ import {
   peerDeviceOptions,
 } from './calls';
 import { hasDisk, matchingTexts, metaDataDevice, metaDataIndex } from './back-end-words';
+import { dumpChanges, startTracking } from './changed-blocks';
 import { createMetaData } from './create-md';
 import { handlerSteps } from './handlers';
 import { proxySteps } from './proxy';
@@ -322,6 +323,11 @@ const stateActions: ReadonlyArray<readonly [string, Action]> = [
   ['status', simple((scope) => statusCall(scope.settings, scope.resource.name))],
   ['suspend-io', minorCommand('suspend-io')],
   ['resume-io', minorCommand('resume-io')],
+  ['cbt-flush', minorCommand('cbt-flush')],
+  ['cbt-start', withVolume(startTracking)],
+  ['cbt-stop', minorCommand('cbt-stop')],
+  ['cbt-status', minorCommand('cbt-status')],
+  ['cbt-dump', withVolume(dumpChanges)],
   ['new-current-uuid', minorCommand('new-current-uuid')],
 ];
 

@@ -66,6 +66,7 @@ export function drbdmetaCall(
 ): BackEndCall {
   const context = extra.context ?? findCommand(command)?.context;
   const options = extra.options ?? matchingTexts(settings.texts, context);
+  const nodeId = extra.nodeId ?? (command === 'repair-md' ? resource.me?.nodeId : undefined);
   return {
     tool: 'drbdmeta',
     words: [
@@ -73,7 +74,7 @@ export function drbdmetaCall(
       'v09',
       metaDataDevice(volume),
       metaDataIndexForDrbdmeta(volume),
-      ...(extra.nodeId === undefined ? [] : [`--node-id=${extra.nodeId}`]),
+      ...(nodeId === undefined ? [] : [`--node-id=${nodeId}`]),
       command,
       ...(extra.argument === undefined ? [] : [extra.argument]),
       ...options,

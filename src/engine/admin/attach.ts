@@ -2,6 +2,7 @@
 import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
 import { type ControlReply } from '../../contract/requests';
 import { DiskState, diskStateName } from '../../contract/states';
+import { trackedSlot } from '../../metadata/bookmark';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { handleDiskError } from '../data/disk/disk-errors';
@@ -253,7 +254,10 @@ function afterRecovery(device: Device, backing: BackingDevice, next: (error: Err
   // A Secondary's bits for a third node were only in memory, too.
   const hasThird = peers.filter((slot, node) => node !== nodeId && slot.flags !== 0).length > 1;
   const hadBits = device.crashedPrimary || (hasThird && !backing.hasFormerBits);
-  if (hadBits && (flags & DeviceFlag.PRIMARY_IND) !== 0 && (flags & DeviceFlag.AL_DISABLED) !== 0) {
+  const hadNoLog = (flags & DeviceFlag.PRIMARY_IND) !== 0 && (flags & DeviceFlag.AL_DISABLED) !== 0;
+  if (hadNoLog && !backing.hasFormerBits && trackedSlot(superblock) >= 0)
+    setSlot(device, trackedSlot(superblock));
+  if (hadBits && hadNoLog) {
     logLine(device, 'info', 'AL disabled at crash: all blocks out of sync (aka FullSync)');
     setAllSlots(device);
   }

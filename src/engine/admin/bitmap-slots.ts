@@ -1,6 +1,7 @@
 /** Slots of the bitmap for the configured peers (engine.md 9.1, 9.7). */
 import { StateCode } from '../../contract/codes';
 import { type ControlReply } from '../../contract/requests';
+import { unusedSlots } from '../../metadata/slot-owners';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { lookUpBitmapSlot } from '../model/device-disk';
 import { slotOf, unusedBitmapIndex } from '../model/meta-data';
@@ -22,10 +23,9 @@ export function allocateBitmapSlots(device: Device, peers = device.peerDevices):
   const { backing } = device;
   if (backing === undefined) return undefined;
   const { superblock } = backing;
-  const used = new Set(superblock.peers.map((slot) => slot.bitmapIndex).filter((index) => index >= 0));
   const wanting = peers.filter(wantsBitmap).reverse();
   const missing = wanting.filter((peer) => backing.slotOf(peer.peerNodeId) < 0);
-  const available = superblock.bmMaxPeers - used.size;
+  const available = unusedSlots(superblock).length;
   if (missing.length > available) {
     const needed = missing.length;
     for (const { connection } of missing)

@@ -5,6 +5,7 @@ import { type Device, type HostState } from '../model/objects';
 import { refreshDerivedState } from '../state/transaction';
 import { type Answer, findMinor, findPeer, findPeerDevice, findResource } from './answer';
 import { attach } from './attach';
+import { flushBookmark, showBookmark, startBookmark, stopBookmark } from './bookmark-requests';
 import { connectWhenAlone } from './connect';
 import {
   changeDiskOptions,
@@ -101,6 +102,10 @@ const HANDLERS: { readonly [C in Command]: Handler<HostState, RequestOf[C]> } = 
   invalidate: on(findMinor, storing(invalidate)),
   'suspend-io': on(findMinor, suspendIo),
   'resume-io': on(findMinor, resumeIo),
+  'cbt-flush': on(findMinor, flushBookmark),
+  'cbt-start': on(findMinor, startBookmark),
+  'cbt-stop': on(findMinor, stopBookmark),
+  'cbt-status': on(findMinor, showBookmark),
   outdate: on(findMinor, storing(outdate)),
   'new-peer': on(findResource, newPeer),
   'net-options': recounting(on(findPeer, changeNetOptions)),

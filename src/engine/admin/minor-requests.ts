@@ -94,6 +94,7 @@ export function outdate(device: Device, _request: Outdate, answer: Answer): void
 export function resumeIo(device: Device, _request: ResumeIo, answer: Answer): void {
   const { resource } = device;
   forgetViolation(resource);
+  for (const { backing } of resource.devices) backing?.changes.endFlush();
   createNeededUuids(resource, () => {
     const code = changeState(resource, { tag: 'resume-io' }, () => {
       resource.next.suspUser = false;

@@ -3,6 +3,7 @@
  * The record `superblock` is changed by uuid/ and state/ too, each change followed by `markDirty()`.
  */
 import { type Bases } from '../../metadata/bitmap-basis';
+import { trackedSlot } from '../../metadata/bookmark';
 import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../metadata/layout';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
@@ -23,6 +24,7 @@ import { SuperblockWriter } from './superblock-writer';
 import { type DiskLabel } from '../../metadata/disk-label';
 import { removeDisputed } from './disputed-blocks';
 import { Scope } from '../scope';
+import { TrackedChanges } from './tracked-changes';
 
 /** Where errors of the disk go; implemented by disk-errors.ts. */
 export interface BackingOwner extends DiskWatchOwner {
@@ -73,6 +75,7 @@ export class BackingDevice implements MetaDataTarget {
   readonly activityLog: ActivityLog;
   readonly bitmapWriter: BitmapWriter = new BitmapWriter(this);
   readonly superblockWriter: SuperblockWriter;
+  readonly changes: TrackedChanges = new TrackedChanges(this);
   /** Queued checks of the disks' sizes (follow-disks.ts); undefined: no check is running. */
   looks: (() => void)[] | undefined;
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
@@ -83,6 +86,8 @@ export class BackingDevice implements MetaDataTarget {
   formerLabel: DiskLabel | undefined;
   /** Most of its blocks are still right, so resyncs compare checksums. */
   wasSetBack = false;
+  /** `attach --discard-my-data`. It counts while the disk is Negotiating. */
+  isToBeDiscarded = false;
   /** Empty until `loadBitmap`. */
   bitmap = this.emptyBitmap(0);
   /** What a verify has found. Each change is followed by `storeDiffering()`. */
@@ -130,13 +135,14 @@ export class BackingDevice implements MetaDataTarget {
    * become Inconsistent must not come back from a power cut as Outdated, with a new write but without those before it.
    */
   beforeWrite(sector: number, sectors: number): void {
+    this.changes.endFlush();
     if (this.superblock.disputed === undefined || !removeDisputed(this.superblock, { sector, sectors }))
       return;
     this.unstoredRemovals++;
     this.writeSuperblock(() => void this.unstoredRemovals--);
   }
   isReadyForWrites(): boolean {
-    if (this.unstoredRemovals > 0) return false;
+    if (this.unstoredRemovals > 0 || this.changes.holdsWrites) return false;
     const size = this.sizeToPersist ?? this.superblock.effectiveSize;
     if (size > this.superblockWriter.durable.effectiveSize) return false;
     if (this.superblockWriter.mayHaveFlag(~this.superblock.flags & DeviceFlag.CONSISTENT)) return false;
@@ -221,6 +227,10 @@ export class BackingDevice implements MetaDataTarget {
   resizeBitmap(sectors: number, setNewBits: boolean): void {
     const bitmap = this.emptyBitmap(sectors);
     bitmap.adoptFrom(this.bitmap, setNewBits);
+    // No backup has the new blocks, whatever the peers have there.
+    if (sectors > this.bitmap.sectors)
+      bitmap.setRange(trackedSlot(this.superblock), this.bitmap.sectors, sectors - this.bitmap.sectors);
+    this.changes.endFlush();
     this.bitmap.setComplete(false);
     bitmap.setComplete(true);
     this.useBitmap(bitmap);
@@ -267,6 +277,7 @@ export class BackingDevice implements MetaDataTarget {
   /** Wraps the waiter of a write. A write that replaces lost sectors completes only when the stored superblock no longer lists them. */
   healing(sector: number, sectors: number, waiter: DiskWaiter): DiskWaiter {
     this.onWrite?.();
+    this.changes.noteWrite(sector, sectors);
     if (!this.bad.overlaps(sector, sectors)) return waiter;
     const done: Done = (error) => waiter.onDiskDone(error);
     const heal = (): void => (this.bad.noteWritten(sector, sectors) ? this.writeSuperblock(done) : done(0));

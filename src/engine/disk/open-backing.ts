@@ -4,6 +4,7 @@
  */
 import { ErrorCode } from '../../contract/codes';
 import { alBlocks } from '../../metadata/activity-log';
+import { bookmarkInUse } from '../../metadata/bookmark';
 import {
   alSectors,
   bitmapBytes,
@@ -17,6 +18,7 @@ import { decodeSuperblock09, type Superblock09 } from '../../metadata/superblock
 import { isLegalBytesPerBit } from '../../metadata/superblock-check';
 import {
   DeviceFlag,
+  Feature,
   MAGIC_07,
   MAGIC_08,
   MAGIC_08_UNCLEAN,
@@ -124,6 +126,9 @@ function check(
   const firstTransaction = (Math.ceil(request.firstTransaction / ring) * ring) >>> 0;
   const backing = new BackingDevice(owner, { ...found, metaIndex, layout, firstTransaction });
   superblock.nodeId = request.nodeId;
+  superblock.features = Feature.BOOKMARK;
+  for (const peer of superblock.peers)
+    peer.flags &= ~(PeerFlag.DIVERGENCE_BITMAP | PeerFlag.BITMAP_AUTHORITATIVE);
   // HAVE_BITMAP exists in memory only.
   for (const peer of superblock.peers)
     if (peer.bitmapIndex !== -1) peer.flags = (peer.flags | PeerFlag.HAVE_BITMAP) >>> 0;
@@ -170,6 +175,9 @@ function contentDefect(
   const slots = sb.peers.map((peer) => peer.bitmapIndex).filter((slot) => slot !== -1);
   if (slots.some((slot) => slot < 0 || slot >= sb.bmMaxPeers) || new Set(slots).size !== slots.length)
     return invalid();
+  const tracked = bookmarkInUse(sb)?.bitmapIndex;
+  if (tracked !== undefined && (tracked < 0 || tracked >= sb.bmMaxPeers || slots.includes(tracked)))
+    return invalid(`changed block tracking: bitmap index (${tracked}) is invalid or owned by a peer`);
   return undefined;
 }
 

@@ -3,6 +3,7 @@
  * the next sync, at the latest 5 s after the change (engine.md 11.1). Never two writes at once.
  */
 import { type Bases, takeBases, withBases } from '../../metadata/bitmap-basis';
+import { invalidated } from '../../metadata/bookmark';
 import { withGeneration } from '../../metadata/generation-mark';
 import { encodeSuperblock09, type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
@@ -23,7 +24,7 @@ export function distrustful(superblock: Superblock09): Superblock09 {
     ...peer,
     flags: (peer.flags | PeerFlag.FULL_SYNC) >>> 0,
   }));
-  return { ...superblock, flags, peers };
+  return { ...superblock, ...invalidated(superblock), flags, peers };
 }
 
 const noFlush: typeof flushBefore = (_, done) => done(0);

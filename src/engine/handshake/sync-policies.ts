@@ -43,6 +43,7 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   const unsolvable = missedEndWithoutBits(view, decision);
   if (unsolvable !== undefined) return unsolvable;
   let strategy = avoidFullSync(view, decision.rule, asDisksDemand(view, decision));
+  if (view.attach && isSplitBrain(strategy)) strategy = discardAttachedDisk(view, strategy);
   if (view.attach && strategy.kind === 'split-brain-auto-recover')
     strategy = replaceInconsistent(view, strategy);
   if (strategy.kind === 'split-brain-auto-recover' || (isSplitBrain(strategy) && attachesBesideLoser(view)))
@@ -51,6 +52,18 @@ export function applyPolicies(view: View, decision: Decision): Strategy {
   if (!view.attach) strategy = discardMyData(view, strategy);
   strategy = refuseTargetAsPrimary(view, strategy, decision.rule);
   return skipWithoutGoodSource(view, decision, strategy);
+}
+
+/** `attach --discard-my-data`. The other node's flag may be left from its `connect`, so only that of the attaching node counts. */
+function discardAttachedDisk(view: View, found: Strategy): Strategy {
+  const { peerDevice, self, peer, ownDisk, peerDisk } = view;
+  const isOurs = peerDevice.device.now.disk === DiskState.Negotiating;
+  const [attaching, sourceDisk] = isOurs ? [self, peerDisk] : [peer, ownDisk];
+  if (!has(attaching, UUID_FLAG.DISCARD_MY_DATA) || sourceDisk !== DiskState.UpToDate) return found;
+  const ambiguous = found.kind === 'split-brain-disconnect';
+  const how = `${ambiguous ? 'Full sync' : 'Sync'} from ${isOurs ? 'peer' : 'this'} node`;
+  logLine(peerDevice, 'warning', `Split-Brain detected during attach, manually solved. ${how}`);
+  return sourceIf(!isOurs, ambiguous ? 'set-bitmap' : 'use-bitmap');
 }
 
 /**

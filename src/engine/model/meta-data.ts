@@ -1,4 +1,5 @@
 /** The meta-data of a device: superblock and bitmap. Without a disk nothing happens, and every `done` comes as a task. */
+import { unusedSlots } from '../../metadata/slot-owners';
 import { type PeerSlot09, type Superblock09 } from '../../metadata/superblock-09';
 import { type ErrnoCode } from '../ports';
 import { type Device, type PeerDevice } from './objects';
@@ -67,12 +68,8 @@ export function mergeSlot({ backing }: Device, from: number, to: number): void {
   backing?.bitmap.mergeSlot(from, to);
 }
 
-/** The lowest bitmap slot that no node uses; -1 = there is none. */
-export function unusedBitmapIndex({ peers, bmMaxPeers }: Superblock09): number {
-  const used = new Set(peers.map(({ bitmapIndex }) => bitmapIndex));
-  for (let index = 0; index < bmMaxPeers; index++) if (!used.has(index)) return index;
-  return -1;
-}
+/** The lowest bitmap slot that neither a node nor the bookmark uses; -1 = there is none. */
+export const unusedBitmapIndex = (superblock: Superblock09): number => unusedSlots(superblock)[0] ?? -1;
 
 /**
  * A node that restarts alone decides by its meta-data whether it has quorum. So stale grounds for quorum are overwritten at once, without

@@ -4,6 +4,7 @@
  * Whole slots are cleared or copied here too.
  */
 import { ReplicationState } from '../../contract/states';
+import { trackedSlot } from '../../metadata/bookmark';
 import { type DeviceBitmap } from '../bitmap/device-bitmap';
 import { type AwaitedAck } from '../bitmap/provisional-bits';
 import { type Connection, type Device, type PeerDevice } from '../model/objects';
@@ -97,8 +98,11 @@ export function clearByUuids(reporter: PeerDevice, node: number): void {
 export function clearSlot({ backing }: Device, slot: number): void {
   backing?.bitmap.clearAll(slot);
 }
+/** The bookmark's slot stays: it says what a backup lacks. */
 export function clearAllSlots({ backing }: Device): void {
-  for (let slot = 0; slot < (backing?.bitmap.slots ?? 0); slot++) backing?.bitmap.clearAll(slot);
+  if (backing === undefined) return;
+  for (let slot = 0; slot < backing.bitmap.slots; slot++)
+    if (slot !== trackedSlot(backing.superblock)) backing.bitmap.clearAll(slot);
 }
 /** The node of slot `to` lacks exactly the blocks that the node of slot `from` lacks. */
 export function copySlot({ backing }: Device, from: number, to: number): void {

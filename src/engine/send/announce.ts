@@ -107,7 +107,13 @@ export function announcedFlags(peerDevice: PeerDevice, syncTarget: boolean, extr
   const { device, connection } = peerDevice;
   let flags = extra;
   const metaFlags = device.backing?.superblock.flags ?? 0;
-  if (connection.discardMyData) flags |= UUID_FLAG.DISCARD_MY_DATA;
+  // A kernel module does not look at the flag during an attach, and would decide otherwise than we do.
+  const discardsDisk =
+    device.backing?.isToBeDiscarded === true &&
+    device.now.disk <= DiskState.Negotiating &&
+    connection.hasExtensions &&
+    !peerDevice.inHandshake;
+  if (connection.discardMyData || discardsDisk) flags |= UUID_FLAG.DISCARD_MY_DATA;
   if (device.crashedPrimary) flags |= UUID_FLAG.CRASHED_PRIMARY;
   if (device.crashedPrimary && device.keptAllWrites) flags |= UUID_FLAG.PRIMARY_LOST_QUORUM;
   if (device.mayLackWrites) flags |= UUID_FLAG.MAY_LACK_WRITES;

@@ -1,4 +1,5 @@
 /** Rotating the current UUID into the bitmap slots of nodes that do not follow (engine.md 4.3). */
+import { trackedSlot } from '../../metadata/bookmark';
 import { DiskState } from '../../contract/states';
 import { PeerFlag, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { follows } from '../facts/node-data';
@@ -61,7 +62,7 @@ function rotateForAbsentNodes(device: Device, previous: bigint, dagtag: number |
   );
   let free = 0;
   const nextFree = (): number => {
-    while (owned.has(free)) free++;
+    while (owned.has(free) || free === trackedSlot(superblock)) free++;
     return free++;
   };
   let got = NO_NODES;

@@ -65,6 +65,7 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
       backing.activityLog.onStarving = () => relieveActivityLog(device);
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
       backing.seekCopy = (block) => handleReadError(device, backing, block) !== 'failed';
+      backing.isToBeDiscarded = request.discardMyData === true;
       backing.onWrite = stampingWrites(device);
       if (backing.superblock.lostSectors) watchBadBlocks(backing, device);
       waiter.onBackingOpened(backing);

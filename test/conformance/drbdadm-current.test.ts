@@ -1,0 +1,111 @@
+/** drbdadm 9.36.2 and ours, on random configurations and on those that drbd-utils publishes. Nothing is carried out. */
+import fs from 'node:fs';
+import os from 'node:os';
+import path from 'node:path';
+import { drbdadm, isCutOff } from '../drbdadm/run-drbdadm';
+import { currentPrograms, currentTree, withCurrentRelease } from './current-release';
+import { generateCommand, generateConfig, Random } from './drbdadm-generator';
+import { generateRareConfig } from './drbdadm-rare-generator';
+import { runReal, withoutStackedDevices, writeConfig } from './drbdadm-real';
+
+const CONFIGURATIONS = Number(process.env.UDRBD_CONFIGURATIONS ?? 300);
+const home = process.cwd();
+let tally = { identical: 0, corrected: 0, differing: [] as string[] };
+
+beforeEach(() => {
+  process.chdir(fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-current-')));
+  fs.writeFileSync('nothing', '');
+  tally = { identical: 0, corrected: 0, differing: [] };
+});
+afterEach(() => {
+  const directory = process.cwd();
+  process.chdir(home);
+  fs.rmSync(directory, { recursive: true });
+});
+
+/** `corrected`: a fault of the real tool that docs/internals/differences.md lists. */
+async function compare(label: string, node: string, args: readonly string[]): Promise<void> {
+  const show = { FAKE_DRBDSETUP_SHOW: path.resolve('nothing') };
+  const real = runReal('.', node, args, currentPrograms, show);
+  const own = await drbdadm(node, args, show);
+  const [theirs, ours] = [real.stdout, own.stdout];
+  const isUsage = theirs.startsWith('\nUSAGE: ');
+  if (own.exit === real.exit && ours === theirs) tally.identical++;
+  else if (real.crashed || isCutOff(own.stderr)) tally.corrected++;
+  else if (
+    own.exit === real.exit &&
+    (isUsage || withoutStackedDevices(ours) === withoutStackedDevices(theirs))
+  )
+    tally.corrected++;
+  else {
+    const [wanted, got] = [theirs.split('\n'), ours.split('\n')];
+    const at = wanted.findIndex((line, index) => line !== got[index]);
+    tally.differing.push(
+      `${label} [${node}] ${args.join(' ')}\n  real ${real.exit}: ${wanted[at]}\n  ours ${own.exit}: ${got[at]}`,
+    );
+  }
+}
+
+function report(what: string): void {
+  const { identical, corrected, differing } = tally;
+  process.stderr.write(
+    `drbdadm, ${what}: ${identical} runs identical, ${corrected} corrected, ${differing.length} differ\n`,
+  );
+  expect(differing.join('\n')).toBe('');
+  expect(identical).toBeGreaterThan(10 * corrected);
+}
+
+withCurrentRelease(
+  'random configurations: standard output and exit code',
+  async () => {
+    const random = new Random(Number(process.env.UDRBD_SEED ?? 1));
+    for (let index = 0; index < CONFIGURATIONS; index++) {
+      const config = (index % 2 === 0 ? generateConfig : generateRareConfig)(random);
+      writeConfig(config);
+      for (let each = 0; each < 5; each++)
+        await compare(`#${index}`, random.pick(config.nodes), [
+          '-c',
+          'drbd.conf',
+          ...generateCommand(random, config),
+        ]);
+    }
+    report('random configurations');
+  },
+  900_000,
+);
+
+const COMMANDS = [
+  'dump',
+  'dump-xml',
+  'up',
+  'adjust',
+  'down',
+  'attach --discard-my-data',
+  'create-md --peers=1',
+];
+const ON_VOLUME = [
+  'cbt-start --id=a1',
+  'cbt-start',
+  'cbt-flush',
+  'cbt-dump --md-snapshot=/s --mode=zero --data-snapshot=/d',
+];
+
+withCurrentRelease(
+  'published configurations, as each of their hosts: standard output and exit code',
+  async () => {
+    for (const file of fs.globSync(`${currentTree}/{tests/v9/*.res,scripts/drbd.conf.example}`)) {
+      const text = fs.readFileSync(file, 'latin1');
+      fs.writeFileSync('drbd.conf', text.replace(/usage-count\s+\w+/, 'usage-count no'), 'latin1');
+      const resource = /^\s*resource\s+"?([\w.-]+)/m.exec(text)?.[1];
+      const commands = [
+        ...COMMANDS.map((one) => `${one} all`),
+        ...ON_VOLUME.map((one) => `${one} ${resource}/0`),
+      ];
+      for (const node of new Set(text.match(/(?<=^\s*on\s+"?)[\w.-]+/gm)))
+        for (const command of commands)
+          await compare(path.basename(file), node, ['-d', '-c', 'drbd.conf', ...command.split(' ')]);
+    }
+    report('published configurations');
+  },
+  900_000,
+);
