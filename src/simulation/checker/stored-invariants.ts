@@ -17,6 +17,7 @@ import { sectorBytes, sectorsPerBlock } from './tagged-sectors';
 import { offsetOf, volumeOf } from '../managed/write-ledger';
 import { resourceName } from '../cluster/requests';
 import { isKnownAsSetBack } from './stored-stamps';
+import { isDay0 } from '../../engine/facts/node-data';
 
 /** One disk, as a power cut would leave it. */
 interface Stored {
@@ -138,8 +139,10 @@ function uncovered(behind: Stored, disks: readonly Stored[], write: Write, when:
     ...new Set(behind.node.cluster.ledger.sectorsThatLack(behind.node, write, when).map(blockOf)),
   ];
   const unknownTo = (one: Stored, other: Stored, some: readonly number[]): readonly number[] => {
-    const bits =
-      some.length > 0 ? one.node.disks[volumeOf(write)]?.stored.areOutOfSync(other.node.nodeId, some) : [];
+    const isBlank = other === behind && !saysUpToDate(behind) && isDay0(behind.superblock);
+    const dayZero = isBlank ? behind.superblock.currentUuid : undefined;
+    const stored = one.node.disks[volumeOf(write)]?.stored;
+    const bits = some.length > 0 ? stored?.areOutOfSync(other.node.nodeId, some, dayZero) : [];
     return some.filter((_, index) => bits?.[index] !== true);
   };
   const source = disks.find(

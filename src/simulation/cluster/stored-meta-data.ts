@@ -8,6 +8,8 @@ import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag, SUPERBLOCK_BYTES } from '../../metadata/superblock-flags';
 import { layoutFor } from '../metadata-tool';
 import { type DiskMedium } from '../world/disk-medium';
+import { sameUuid } from '../../engine/model/lineage';
+import { unusedBitmapIndex } from '../../engine/model/meta-data';
 
 interface Decoded<T> {
   readonly bytes: Uint8Array;
@@ -34,9 +36,10 @@ export class StoredMetaData {
   }
 
   /** For each of these blocks, after `apply-al`. */
-  areOutOfSync(nodeId: number, blocks: readonly number[]): boolean[] {
+  areOutOfSync(nodeId: number, blocks: readonly number[], dayZero?: bigint): boolean[] {
     const { superblock } = this;
-    const { bitmapIndex = -1, flags = 0 } = superblock.peers[nodeId] ?? {};
+    const { bitmapIndex: own = -1, flags = 0 } = superblock.peers[nodeId] ?? {};
+    const bitmapIndex = dayZero === undefined ? own : indexSince(superblock, nodeId, dayZero);
     if (bitmapIndex < 0 || (flags & PeerFlag.FULL_SYNC) !== 0 || crashCostsFullSync(superblock))
       return blocks.map(() => true);
     const { bitmapByte, alByte, alBytes } = layoutFor(this.end(), INDEX_INTERNAL, superblock);
@@ -71,4 +74,15 @@ function crashCostsFullSync({ flags, peers, nodeId }: Superblock09): boolean {
   if ((flags & withoutLog) !== withoutLog) return false;
   const others = peers.filter((slot, node) => node !== nodeId && slot.flags !== 0);
   return (flags & DeviceFlag.CRASHED_PRIMARY) !== 0 || others.length > 1;
+}
+
+/** The bitmap that resyncs a node whose thin disk was replaced, and is at the UUID of day 0 again. -1: none, so it is synced as a whole. */
+function indexSince(superblock: Superblock09, nodeId: number, dayZero: bigint): number {
+  const { peers, currentUuid } = superblock;
+  const own = peers[nodeId];
+  const countsFromThere = (uuid: bigint): boolean => sameUuid(uuid, dayZero);
+  if (own === undefined || countsFromThere(own.bitmapUuid || currentUuid)) return own?.bitmapIndex ?? -1;
+  const other = peers.find(({ bitmapUuid }) => countsFromThere(bitmapUuid));
+  if (other === undefined) return -1;
+  return other.bitmapIndex < 0 ? unusedBitmapIndex(superblock) : other.bitmapIndex;
 }

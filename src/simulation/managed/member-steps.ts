@@ -21,9 +21,18 @@ export function isDispensable(node: ManagedNode): boolean {
   return nodesWithDisks.some((other) => other !== node && stays(other) && hasAll(other));
 }
 
+/** Its acknowledgement may be on its way, and complete the flush that the application asks for next. */
+function aloneHasStoredLastWrite(node: ManagedNode): boolean {
+  const { ledger, nodesWithDisks } = node.cluster;
+  const write = ledger.lastCompleted;
+  if (write === undefined || node.isPrimary || !node.holds(write, 'stored')) return false;
+  return nodesWithDisks.every((other) => other === node || !other.holds(write, 'now'));
+}
+
 /** At once, while it runs: it may just have answered a flush that another node has yet to complete. */
 export const canDestroyDisk = (node: ManagedNode): boolean =>
   isDispensable(node) &&
+  !aloneHasStoredLastWrite(node) &&
   node.cluster.nodes.every((other) => other === node || !other.application.hasRequestsInEngine);
 
 function giveBlankDisks(node: ManagedNode): void {
