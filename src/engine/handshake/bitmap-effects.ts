@@ -4,6 +4,7 @@ import { isSync } from '../facts/derived';
 import {
   isPartialSlot,
   mergeSlot,
+  outOfSyncBits,
   setAllSlots,
   setSlot,
   slotOf,
@@ -16,6 +17,8 @@ import { type PeerDevice } from '../model/objects';
 import { slotsWithSameUuid } from '../uuid/slots-with-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { isResync, type Strategy } from './strategy';
+import { UUID_FLAG } from '../../wire/uuids110';
+import { isDayZeroUuid } from '../uuid/day-zero';
 
 /** The current UUIDs that were compared. */
 interface CurrentUuids {
@@ -31,8 +34,24 @@ export function prepareBitmap(peerDevice: PeerDevice, strategy: Strategy, curren
   // got and knows nothing about.
   else if (strategy.how === 'clear-bitmap')
     logLine(peerDevice, 'info', `Resync source provides bitmap (node_id=${strategy.node})`);
-  else return;
+  else if (strategy.kind !== 'source' || !addBitsSinceDayZero(peerDevice)) return;
   writeBitmap(peerDevice.device);
+}
+
+/**
+ * All new thin disks have the UUID of day 0. So our bitmap UUID can match although bits were cleared for the peer's former disk. A disk
+ * whose resync was only interrupted has bits of its own. Returns whether any bit was added.
+ */
+function addBitsSinceDayZero(peerDevice: PeerDevice): boolean {
+  const { device, uuids, bitmapSlot } = peerDevice;
+  const isBlank = uuids?.dirtyBits === 0 && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n;
+  if (!isBlank || !isDayZeroUuid(device, uuids.currentUuid)) return false;
+  const [before, unused] = [outOfSyncBits(peerDevice), unusedBitmapIndex(superblockOf(device))];
+  if (unused >= 0) mergeSlot(device, unused, bitmapSlot);
+  else if (isPartialSlot(device, bitmapSlot)) setSlot(device, bitmapSlot);
+  if (outOfSyncBits(peerDevice) === before) return false;
+  logLine(peerDevice, 'info', 'The peer has a new disk: resyncing all that has changed since day 0');
+  return true;
 }
 
 function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {

@@ -9,6 +9,7 @@ import { forgetBasis } from '../out-of-sync/bitmap-basis';
 import { copySlot } from '../out-of-sync/clear-bits';
 import { pushHistory } from './stored-uuids';
 import { noteSlotFreed } from './note-node-data';
+import { sameUuid } from '../model/lineage';
 
 /** The entry of the highest node id that was never used, or undefined if all have been used. */
 function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undefined {
@@ -18,6 +19,9 @@ function dayZero({ resource, backing, peerDevices }: Device): PeerSlot09 | undef
       bitmapIndex < 0 && flags === 0 && node !== resource.nodeId && !configured.has(node),
   );
 }
+
+export const isDayZeroUuid = (device: Device, uuid: bigint): boolean =>
+  uuid !== 0n && sameUuid(dayZero(device)?.bitmapUuid ?? 0n, uuid);
 
 /** Gives the entry the day 0 UUID, when it takes an unused bitmap slot or gives up its slot. */
 export function countFromDayZero(device: Device, slot: PeerSlot09): void {

@@ -208,3 +208,13 @@ test('a Primary makes a new UUID for a node that it has deleted as a peer, and t
   ];
   expect(findingOn('three-disks', ...steps)).toBeUndefined();
 });
+
+test('a thin disk that is replaced during its resync gets all blocks, also from a disk that was itself just replaced', () => {
+  const steps = [
+    'promise data; hosts 4; spares d; changes degraded; thin; slow-disk b 9.9,',
+    'join-disk d, 140 ms; apply a, until change 2; apply b; apply d, 180 ms',
+    'pull a, 120 ms; power-off b; up b, until change 1; write,; fail a,; isolate b d; heal a d,; lag a d 0.36 data,; wait',
+    'heal a b,; wait, until completion 1; wait, until completion 3; replace a, until change 2; replace b',
+  ];
+  expect(findingOn('tiebreaker-linstor', ...steps)).toBeUndefined();
+});
