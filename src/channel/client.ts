@@ -13,6 +13,7 @@ import {
 import { logTail, startDaemon, type StartedDaemon, usesDaemonOfNode } from './start-daemon';
 
 export { ControlClient, type EventReader } from './control-client';
+import { allWorkerFolders } from '../host-files/worker-files';
 
 export interface ConnectOptions {
   readonly env: Environment;
@@ -79,12 +80,12 @@ const NEEDS_ROOT =
   "This host's daemon answers only root. Run the command again with sudo. " +
   'To use a daemon of your own instead, set UDRBD_RUN_DIR.';
 
-/** Undefined only if no daemon lives. */
+/** Undefined only if no worker lives. */
 async function openIfServed(directory: string, patienceMs: number): Promise<ControlClient | undefined> {
   const deadline = performance.now() + patienceMs;
   for (;;) {
     const client = await tryOpen(directory);
-    if (client !== undefined || !isServed(directory)) return client;
+    if (client !== undefined || !allWorkerFolders(directory).some(isServed)) return client;
     if (performance.now() > deadline) throw unreachable(directory);
     await new Promise((resolve) => setTimeout(resolve, LOOK));
   }

@@ -67,6 +67,7 @@ export function assemble(settings: DaemonSettings, records: () => Records | unde
       knownDisks.attend(request, toVotes, (answer) =>
         handle(host, queue, blockDevices, request, (reply) => {
           records()?.updateSoon(resourceOf(host, request));
+          if (request.command === 'rename-resource') exports.followRenames();
           answer(reply);
         }),
       ),

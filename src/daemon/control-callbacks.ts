@@ -1,7 +1,7 @@
 /** What a worker does with its clients' requests and questions. */
 import { UserSuspensions } from './user-suspensions';
 import { type ControlServer, type ControlServerCallbacks } from './control/server';
-import { isSuccess } from '../contract/codes';
+import { ErrorCode, isSuccess } from '../contract/codes';
 import { type MissingBlockDevice } from '../contract/refusals';
 import { missingDeviceText } from '../diagnosis/missing-block-device';
 import { type ControlReply } from '../contract/requests';
@@ -14,11 +14,12 @@ import { type JobServer } from './jobs/job-server';
 import { rangeRefusal } from '../contract/request-ranges';
 import { type ControlEvent } from '../contract/events';
 import { FIRST_WORKER } from '../host-files/worker-files';
-import { dieWithHost } from './workers/die-with-host';
+import { watchFirstWorker } from './workers/watch-first-worker';
 import { type Worker } from './workers/router';
 import { type Workers } from './workers/workers';
 import { type DaemonSettings } from './daemon-settings';
 import { type assemble } from './assemble';
+import { refuse } from '../engine/admin/answer';
 
 /** What is made after the control server, which serves nobody until then. */
 export interface Later {
@@ -30,6 +31,12 @@ export interface Later {
 }
 type Assembled = ReturnType<typeof assemble>;
 
+/** Nobody would wait for such a resource's users, or take it down. */
+const STOPPING = refuse(
+  ErrorCode.InvalidRequest,
+  'The daemon is stopping. Bring the resource up when it has ended.',
+);
+
 /** Carries out a request for one of this worker's resources. */
 export function ownRequests(
   settings: DaemonSettings,
@@ -40,7 +47,8 @@ export function ownRequests(
   const suspensions = new UserSuspensions((minor) => [...host.snapshots({ minor })][0], ask);
   return (request, respond, caller) => {
     later.restarts?.onRequest(request);
-    if (request.command === 'new-path') namespaces.newPath(request, caller, respond);
+    if (request.command === 'new-resource' && later.restarts?.hasEnded === true) respond(STOPPING);
+    else if (request.command === 'new-path') namespaces.newPath(request, caller, respond);
     else if (request.command === 'new-minor')
       ask(request, (reply) =>
         respond(withWarning(reply, missingDevice(settings, blockDevices, request.minor))),
@@ -70,7 +78,7 @@ export function controlCallbacks(
   const { host, blockDevices, votes, log, supervisor, directory, worker } = parts;
   const missing = (minor: number): MissingBlockDevice | undefined =>
     missingDevice(settings, blockDevices, minor);
-  const lookAtHost = worker === FIRST_WORKER ? undefined : dieWithHost(directory, settings.restart.wait);
+  const lookAtHost = worker === FIRST_WORKER ? undefined : watchFirstWorker(directory, settings.restart, log);
   const publish = (event: ControlEvent): void =>
     later.workers?.isShown(event) === false ? undefined : later.control?.publish(event);
   let stopPublishing: (() => void) | undefined;

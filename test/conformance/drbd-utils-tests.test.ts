@@ -28,7 +28,10 @@ const PROXY_NAMES = [
 
 /** What a test of 9.22 would expect of 9.36.2: repair-md before every apply-al of an "up" (drbdadm.md section 15). */
 function asToday(text: string): string {
-  const repaired = text.replace(/^(drbdmeta \d+ .*) apply-al$/gm, '$1 repair-md\n$1 apply-al');
+  const repaired = text.replace(/^(drbdmeta \d+ .*) apply-al$/gm, (line, call: string, at: number) => {
+    const nodeId = [...text.slice(0, at).matchAll(/^drbdsetup new-resource \S+ (\d+)/gm)].at(-1)?.[1];
+    return `${call} --node-id=${nodeId} repair-md\n${line}`;
+  });
   return PROXY_NAMES.reduce((all, [old, now]) => all.replaceAll(old, now), repaired);
 }
 

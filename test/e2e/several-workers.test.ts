@@ -57,6 +57,7 @@ withDevices('commands and readers see one host', () =>
 
       await lab.sh('on alpha drbdsetup rename-resource r1 other && on alpha drbdsetup role other');
       expect(workerOf(runOf(lab), 'other')).toBe(2);
+      expect(fs.readdirSync(`${runOf(lab)}/by-res`)).toEqual(['other', 'r0', 'r2']);
       await lab.sh('on alpha drbdsetup down other && on alpha drbdsetup new-minor r0 1 7');
 
       const workers = lab.workers('alpha');
@@ -102,6 +103,14 @@ withDevices(
           await lab.sh('on alpha drbdadm up all');
           await Promise.all([write('r0'), write('r1')]);
           expect(await lab.sh('cat r0/file r1/file | wc -l')).toBe('8');
+
+          // The first worker has taken r0 down, and waits for the one whose r1 is still mounted.
+          const stopping = lab.workers('alpha');
+          await lab.sh(`umount r0 && kill ${lab.daemon('alpha')}`);
+          await lab.untilSays('on alpha drbdsetup status r0', /No such resource/);
+          expect(await lab.refused('on alpha drbdadm up r0')).toContain('The daemon is stopping');
+          await lab.sh('umount r1');
+          await until('all workers have ended', () => !stopping.some(holdsFiles));
         } finally {
           await lab.attempt('umount r0 r1');
         }
@@ -131,6 +140,11 @@ withDevices('resync-after and the limit on parallel resyncs hold across workers'
       };
       await lab.sh('on beta drbdsetup disk-options 0 --resync-after=1');
       await lab.sh('on beta drbdadm invalidate r1');
+      await untilStates(['after', 'free']);
+      // In a cycle both would wait for ever.
+      await lab.sh('on beta drbdsetup disk-options 1 --resync-after=0');
+      await untilStates(['free', 'free']);
+      await lab.sh('on beta drbdsetup disk-options 1 --resync-after=-1');
       await untilStates(['after', 'free']);
       await lab.sh('on beta drbdadm disconnect r1');
       await untilStates(['free', 'free']);
@@ -174,6 +188,25 @@ withDevices('resources that share a device for their meta-data, or are stacked, 
       expect(['s0', 's1', 'upper'].map((name) => workerOf(runOf(lab), name) ?? 1)).toEqual([1, 1, 1]);
       expect(await lab.sh('on alpha drbdadm dstate s1')).toBe('Inconsistent');
       await lab.sh('on alpha drbdadm down upper');
+    },
+    TWO,
+  ),
+);
+
+withDevices('no command takes a host for empty whose first worker was killed with its supervisor', () =>
+  DeviceLab.run(
+    '--resources 2 --size 8M',
+    async (lab) => {
+      await lab.sh('on alpha drbdadm primary r1');
+      const [first, second] = lab.workers('alpha');
+      const supervisor = `$(pgrep -fx 'udrbd-supervisor ${runOf(lab)}')`;
+      process.kill(second ?? NaN, 'SIGSTOP');
+      await lab.sh(`kill -STOP ${first} && kill -9 ${supervisor} ${first}`);
+      expect(await lab.refused('on alpha drbdsetup down r1')).toContain('Its state is unknown');
+      process.kill(second ?? NaN, 'SIGCONT');
+      await lab.untilSays('on alpha drbdsetup role r1', /^Primary/);
+      await lab.sh('on alpha drbdadm adjust all');
+      await allUpToDate(lab, 2);
     },
     TWO,
   ),

@@ -130,6 +130,24 @@ export class DeviceExports implements ExportListener {
     }
     this.exports.set(device.minor, { device, server, link });
   }
+  /** The old name may soon be another resource's. */
+  followRenames(): void {
+    for (const [minor, present] of this.exports) {
+      const link = path.join(this.directory, linkName(present.device));
+      if (link === present.link) continue;
+      this.removeLink(present.link);
+      this.exports.set(minor, { ...present, link });
+      try {
+        inSharedFolder(() => fs.mkdirSync(path.dirname(link), { recursive: true, mode: 0o700 }));
+        fs.symlinkSync(path.join('..', '..', exportSocketName(minor)), link);
+      } catch (error) {
+        this.log.write(
+          'error',
+          `drbd ${present.device.resourceName}: cannot create ${link}: ${errorMessage(error)}`,
+        );
+      }
+    }
+  }
   onDeviceResized(device: ExportedDevice): void {
     // NBD clients learn a size when they connect; connections look at the size as it is.
     this.blockDevices?.onDeviceResized(device);

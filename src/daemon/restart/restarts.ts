@@ -60,6 +60,8 @@ export class Restarts {
   /** The minors that the worker before this one had. */
   private readonly isOurs: (minor: number) => boolean;
   private isEnding = false;
+  /** The worker is taking its resources down, or waits for the others to do so. */
+  hasEnded = false;
   private starterLeft = (): void => undefined;
 
   constructor(
@@ -248,6 +250,7 @@ export class Restarts {
   }
   /** No daemon is to go on where this one stops. */
   end(): void {
+    this.hasEnded = true;
     this.parts.supervisor.ending(1);
   }
 }

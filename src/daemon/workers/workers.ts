@@ -156,6 +156,7 @@ export class Workers implements OtherWorkers, WorkerPool {
         if (events.some(({ action }) => action === 'destroy')) this.endIfIdle(worker);
       },
       onDump: (events, hasGap) => {
+        if (hasGap) this.reportLost(number, events);
         waitsForCommand = false;
         this.placement.replace(number, events);
         if (hasGap) control.reportLoss();
@@ -167,6 +168,16 @@ export class Workers implements OtherWorkers, WorkerPool {
     });
     this.further.set(number, worker);
     this.dealer.onClaims(number, []);
+  }
+  /** With its supervisor a worker loses the configuration. */
+  private reportLost(worker: number, dump: readonly ControlEvent[]): void {
+    const present = new Set(dump.map(({ resource }) => resource));
+    for (const { name, worker: own, requests } of this.placement.all)
+      if (own === worker && requests.size === 0 && !present.has(name))
+        this.context.log.write(
+          'error',
+          `drbd ${name}: Has not come back after the end of worker ${worker}. To bring it up again, run: drbdadm up ${name}`,
+        );
   }
   readonly isShown = ({ resource }: ControlEvent): boolean => !this.router.moving.has(resource);
 

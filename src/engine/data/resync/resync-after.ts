@@ -18,17 +18,18 @@ const chainLinkOf = (device: Device): ResyncClaim => ({
   isBusy: isBusy(device),
 });
 
-/** Some device up the chain is busy. A cycle cannot be configured; a broken chain ends. */
+/** Some device up the chain is busy. A broken chain ends, and in a cycle nobody waits: all would wait for ever. */
 function mustWait({ minor, resource: { host }, diskOptions }: Device): boolean {
   const seen = new Set([-1, minor]);
-  for (let next = diskOptions?.resyncAfter ?? -1; !seen.has(next);) {
+  let [next, waits] = [diskOptions?.resyncAfter ?? -1, false];
+  while (!seen.has(next)) {
     seen.add(next);
     const own = host.minors.get(next);
     const link = own ? chainLinkOf(own) : host.resyncsElsewhere?.claims.find((one) => one.minor === next);
-    if (link?.isBusy === true) return true;
+    waits ||= link?.isBusy === true;
     next = link?.after ?? -1;
   }
-  return false;
+  return waits && next !== minor;
 }
 
 /** Looks at every device of the host that depends on another one. */
