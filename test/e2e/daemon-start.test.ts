@@ -17,7 +17,10 @@ test('commands that race start exactly one daemon, and all succeed', async () =>
   const names = Array.from({ length: 6 }, (_, index) => `res${index}`);
   await Promise.all(names.map((name) => cluster.run(0, 'drbdsetup', 'new-resource', name, '0')));
   // Those that came too late leave as soon as they see it.
-  await until('one daemon is left', () => daemonsBelow(cluster.lab.directory).length === 1);
+  await until(
+    'one daemon is left',
+    () => daemonsBelow(cluster.lab.directory).length === cluster.workers(0).length,
+  );
   const status = await cluster.run(0, 'drbdsetup', 'status');
   for (const name of names) expect(status).toContain(`${name} role:Secondary`);
 });

@@ -19,6 +19,7 @@ import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { isResync, type Strategy } from './strategy';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isDayZeroUuid } from '../uuid/day-zero';
+import { hasBasis, hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 
 /** The current UUIDs that were compared. */
 interface CurrentUuids {
@@ -39,13 +40,14 @@ export function prepareBitmap(peerDevice: PeerDevice, strategy: Strategy, curren
 }
 
 /**
- * All new thin disks have the UUID of day 0. So our bitmap UUID can match although bits were cleared for the peer's former disk. A disk
- * whose resync was only interrupted has bits of its own. Returns whether any bit was added.
+ * All new thin disks have the UUID of day 0. So our bitmap UUID can match although bits were cleared for the peer's former disk. The
+ * former disk has had the basis of our bitmap, or has bits of its own from an interrupted resync. Returns whether any bit was added.
  */
 function addBitsSinceDayZero(peerDevice: PeerDevice): boolean {
   const { device, uuids, bitmapSlot } = peerDevice;
   const isBlank = uuids?.dirtyBits === 0 && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n;
   if (!isBlank || !isDayZeroUuid(device, uuids.currentUuid)) return false;
+  if (!hasBasis(device, peerDevice.peerNodeId) || hasBeenThroughBasis(peerDevice, uuids)) return false;
   const [before, unused] = [outOfSyncBits(peerDevice), unusedBitmapIndex(superblockOf(device))];
   if (unused >= 0) mergeSlot(device, unused, bitmapSlot);
   else if (isPartialSlot(device, bitmapSlot)) setSlot(device, bitmapSlot);
