@@ -197,9 +197,10 @@ const ours =
     const log = chosenLog ?? (gibibytes > 25 ? LARGE_LOG : USUAL_LOG);
     const directory = fs.mkdtempSync(path.join(folder, 'lab-'));
     const devices = path.join(directory, 'alpha/dev');
-    const lab = new Lab(directory, { UDRBD_ENCRYPT: 'no', ...variables, UDRBD_DEVICE_DIR: devices }, program);
+    const lab = new Lab(directory, { UDRBD_ENCRYPT: 'no', ...variables }, program);
     lab.command(
       'up',
+      ...(variables.UDRBD_BLOCK_DEVICES ? ['--block-devices'] : []),
       ...(hosts === 2 ? asInitWrites(program) : ['--hosts', String(hosts)]),
       '--size',
       `${gibibytes}G`,

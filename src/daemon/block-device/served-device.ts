@@ -1,5 +1,6 @@
 /** One minor as a block device: its front end and names, kept in step with the engine's device. */
 import path from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { errorMessage } from '../../program/system-error';
 import { type ExportedDevice, type OpenerIdentity } from '../../engine/application-io';
 import { type Log } from '../../engine/ports';
@@ -18,7 +19,10 @@ import { type KeptDescriptors } from '../restart/supervisor-link';
 import { type Services } from '../supervisor/services';
 import { largestTransfer } from '../process/memory-limit';
 import { type FoundOpener } from './openers';
+import { type KernelDevice } from './kernel-device';
 
+/** Milliseconds after each look at a process that has opened the node. */
+const LOOKS_AFTER_OPEN = [50, 1000, 0];
 /** Processes whose names are remembered between their open and their close. */
 const MOST_NAMES = 64;
 
@@ -290,11 +294,19 @@ export class ServedDevice {
     if (closed !== undefined && kernelDevice !== undefined)
       this.block.flag.check(kernelDevice)?.catch((error: unknown) => this.logError(error));
     // As with DRBD, the open promotes: what is written may stay in the page cache for long.
-    if (!opened || kernelDevice === undefined || requests.isWritable || this.obstacle !== undefined) return;
-    context.services.hasOpenForWriting(pid, kernelDevice).then(
-      (writes) => writes && !this.gone && context.queue.input(() => requests.noticeHolder(true)),
-      (error: unknown) => this.logError(error),
-    );
+    if (!opened || kernelDevice === undefined || this.obstacle !== undefined) return;
+    this.promoteIfWriter(pid, kernelDevice).catch((error: unknown) => this.logError(error));
+  }
+  /** The kernel reports an open before the process has its descriptor, and a device with requests under way takes no notice. */
+  private async promoteIfWriter(pid: number, device: KernelDevice): Promise<void> {
+    const { requests, context } = this;
+    for (const delay of LOOKS_AFTER_OPEN) {
+      if (this.gone || requests.isWritable || this.obstacle !== undefined) return;
+      const writes = await context.services.hasOpenForWriting(pid, device);
+      if (writes && !this.gone) context.queue.input(() => requests.noticeHolder(true));
+      await pause(delay, undefined, { ref: false });
+      if (!this.names.has(pid)) return;
+    }
   }
   private logRefusal({ command, pid }: OpenerIdentity, write: boolean): void {
     const { resourceName, volume, minor } = this.device;
