@@ -161,7 +161,7 @@ function divergesByMissedUuids(view: View, { rule, strategy }: Decision): boolea
   if ((peer.flags & UUID_FLAG.FROM_UDRBD) === 0n || isSaid(UUID_FLAG.DISCARD_MY_DATA)) return false;
   const usesQuorum = peerDevice.resource.usesQuorum;
   const bothSay = (flag: bigint): boolean => (self.flags & peer.flags & flag) !== 0n;
-  // Beside a Primary, and without quorum, the two connect in spite of this result (sync-policies.ts).
+  // Connected to a Primary and without quorum, the two connect despite this result (sync-policies.ts).
   const endsConnection = usesQuorum || (!attach && bothSay(UUID_FLAG.STABLE));
   // Our resync may have begun since we sent our flags, if this peer answers our attach late.
   if (isSaid(UUID_FLAG.SYNC_TARGET) || resolvedCurrent(peerDevice.device, peerDevice).syncTarget)
