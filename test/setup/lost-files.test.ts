@@ -16,13 +16,18 @@ beforeEach(async () => {
 });
 afterEach(() => machines.destroy());
 
+// Whichever comes first notices a shortened file: the periodic look, or any I/O, such as a late write of the meta-data.
 test.each([
-  ['was shortened', 'truncate -s 8M b.img'],
-  ['was replaced by another file', 'cp b.img copy; mv copy b.img'],
-])('a file that %s is detached', async (reason, script) => {
+  ['was shortened', 'truncate -s 8M b.img', 'b.img: the file was shortened from 16777216 to 8388608 bytes'],
+  [
+    'was replaced by another file',
+    'cp b.img copy; mv copy b.img',
+    'b.img was replaced by another file. Detaching',
+  ],
+])('a file that %s is detached', async (_, script, cause) => {
   await machines.must('b', 'sh', '-ec', script);
   await until('the disk is detached', async () => (await diskOf('b')) === 'Diskless');
-  expect(logOf('b')).toContain(`b.img ${reason}. Detaching`);
+  expect(logOf('b')).toContain(cause);
   expect(await diskOf('a')).toBe('UpToDate');
 });
 
