@@ -34,6 +34,9 @@ const hasUuidThatKnowsVote = (peer: PeerDevice): boolean =>
 const isWorkingPrimary = ({ connection, now, session }: PeerDevice): boolean =>
   now.repl > ReplicationState.Off && connection.now.peerRole === Role.Primary && session.peerQuorate;
 
+export const hasWorkingPrimary = ({ resource, now, peerDevices }: Device): boolean =>
+  (resource.isPrimary && now.haveQuorum) || peerDevices.some(isWorkingPrimary);
+
 /** The Primary counts our vote whatever we think of its disk, which may still be Consistent here after a resync that never began. */
 function uuidOfWrites(primary: PeerDevice): bigint {
   const isCurrent = primary.device.vote.uuid === 0n || knowsVote(primary);

@@ -16,7 +16,7 @@ import { noteVolumeRefusal } from '../model/refusals';
 import { afterDeferred, setState } from '../state/transaction';
 import { catchUpWith, forgetStamps } from '../uuid/stamps';
 import { setCurrentUuid } from '../uuid/stored-uuids';
-import { ownDiskKnowsVote } from '../facts/data-trust';
+import { hasWorkingPrimary } from '../facts/vote';
 
 const FOUND = 'Our disk is older than this peer has seen it: it was restored from a snapshot or a copy.';
 
@@ -63,6 +63,8 @@ export function admitsDisk(device: Device): boolean {
   if (verdicts.includes('give-up')) {
     superblock.flags &= ~(DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE);
     giveUp(device, witnesses.map(witnessOf));
+    // Beside a Primary with quorum, or as that Primary, we have voted anew.
+    if (device.resource.usesQuorum && !hasWorkingPrimary(device)) rejoinWithoutVote(device);
   } else if (verdicts.includes('wait')) return false;
   else witnesses.forEach(accept);
   return true;
@@ -79,15 +81,22 @@ function accept(peer: PeerDevice): void {
 
 /** The other peers have compared their UUIDs with a disk that they took for current. */
 function giveUpAttached(witness: Witness): void {
-  const { device, resource } = witness.peer;
+  const { device } = witness.peer;
   if (device.now.disk < DiskState.Inconsistent || stampFor(witness.peer).given >= witness.seen) return;
-  // Our vote may have gone back with the disk. Without one we wait for every disk, or one with quorum.
-  if (resource.usesQuorum && ownDiskKnowsVote(device)) device.vote.set(0n, device.vote.doubtsAbsence);
   giveUp(device, [witness]);
-  for (const connection of resource.connections)
-    if (connection.link.up) resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
+  rejoinWithoutVote(device);
   setState(device, { disk: DiskState.Inconsistent }, { tag: 'set-back', verbose: true, hard: true });
   syncMetadata(device);
+}
+
+/**
+ * Our vote may have gone back with the disk, even if it is newer than that disk. Without one we wait for every disk, or for one with
+ * quorum. The connections end first: we would take a new vote from any that is left.
+ */
+function rejoinWithoutVote({ resource, vote }: Device): void {
+  for (const connection of resource.connections)
+    if (connection.link.up) resource.host.actions.failConnection(connection, ConnectionState.NetworkFailure);
+  if (resource.usesQuorum) vote.set(0n, vote.doubtsAbsence);
 }
 
 function giveUp(device: Device, witnesses: readonly Witness[]): void {

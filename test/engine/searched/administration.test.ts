@@ -166,6 +166,16 @@ describe('a disk is set back with its vote, and the disk with the newest data', 
   });
 });
 
+describe('a restored node meets a disk that has missed the newest writes, and its old vote does not count', () => {
+  test.each([
+    ['if its disk is attached after the connect', 'snapshot b; isolate c; detach b', 'up b; attach b'],
+    ['if that vote is newer than its own disk', 'detach b; snapshot b; attach b; isolate c', 'up b'],
+  ])('%s', (_, before, after) => {
+    const steps = [before, 'set-back b; kill a; heal b c,', after, 'expect b quorum no; expect c quorum no'];
+    expect(findingOn('three-disks-io-error', 'promise data; stamps', ...steps)).toBeUndefined();
+  });
+});
+
 test('a restored disk is resynced by a peer that has been a sync target since', () => {
   const steps = 'snapshot b; power-off a; up a; set-back b; up b; expect b disk UpToDate';
   expect(findingOn('tiebreaker-io-error', 'promise data; stamps', steps)).toBeUndefined();
