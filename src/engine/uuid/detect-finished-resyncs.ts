@@ -1,4 +1,5 @@
 /** Infers from a peer's UUIDs which resyncs have finished without our noticing (engine.md 4.8). */
+import { isByConfiguration } from '../../contract/membership';
 import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
 import { UUID_FLAG } from '../../wire/uuids110';
@@ -18,7 +19,7 @@ import {
   unusedBitmapIndex,
 } from '../model/meta-data';
 import { logLine } from '../model/object-log';
-import { type Device, type PeerDevice } from '../model/objects';
+import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { hasNode } from '../node-mask';
 import { hasBasis, noteCalledInSync, noteCaughtUp } from '../out-of-sync/bitmap-basis';
@@ -105,8 +106,7 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
       // A kernel module's Inconsistent disk takes a new UUID without setting bitmap UUIDs for the nodes that miss it.
       if (node !== peerDevice.peerNodeId && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n) continue;
       // A peer that keeps no bitmap for a diskless node reports that for ever, and each time we would need another new UUID.
-      if (other !== peerDevice && other?.now.pdsk === DiskState.Diskless && device.resource.isPrimary)
-        continue;
+      if (other !== undefined && device.resource.isPrimary && isDisklessFor(peerDevice, other)) continue;
       clearBitmapUuid(peerDevice, node);
       changed = true;
     } else if (node === peerDevice.peerNodeId && peerIsTarget) {
@@ -117,6 +117,15 @@ function detectEnds(peerDevice: PeerDevice, uuids: PeerUuids, equal: boolean): b
     }
   }
   return mirrorSlotCopies(peerDevice, uuids) || changed;
+}
+
+/** By what we see of `other`, or by the voters that `peer` wishes for: during a toggle-disk, our drbd.conf may be ahead of both. */
+function isDisklessFor(peer: PeerDevice, other: PeerDevice): boolean {
+  if (other === peer) return false;
+  if (other.now.pdsk === DiskState.Diskless) return true;
+  const wish = peer.votersReport?.wish;
+  if (wish === undefined || isByConfiguration(wish) || !wantsBitmap(other)) return false;
+  return other.now.repl === ReplicationState.Off && !hasNode(wish.disks, other.peerNodeId);
 }
 
 /** Node `node` is in sync with the peer, and the peer with us. */

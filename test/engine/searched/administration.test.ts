@@ -103,6 +103,12 @@ test("a Primary's new thin disk gets the last writes of its old one", () => {
   expect(findingOn('three-disks-linstor', steps)).toBeUndefined();
 });
 
+test('a Primary that alone expects a disk on a node that it does not reach makes no endless new UUIDs', () => {
+  const steps =
+    'promise data; changes degraded; thin; unplug c a, 47 ms; toggle c, 180 ms; apply a, 260 ms; crash a';
+  expect(findingOn('tiebreaker-linstor', steps)).toBeUndefined();
+});
+
 test('two diskless Primaries whose new UUIDs cross fall quiet', () => {
   const steps =
     'promise data; allow-two-primaries yes; hosts 5; diskless e; second-primary e; unplug d c, 17 ms; invalidate-remote c a';
