@@ -5,6 +5,7 @@
 import { type Bases } from '../../metadata/bitmap-basis';
 import { trackedSlot } from '../../metadata/bookmark';
 import { attachCapacitySectors, INDEX_INTERNAL, type Layout } from '../../metadata/layout';
+import { unusedSlots } from '../../metadata/slot-owners';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { DeviceFlag, PeerFlag } from '../../metadata/superblock-flags';
 import { BadBlocks } from '../bitmap/bad-blocks';
@@ -227,9 +228,10 @@ export class BackingDevice implements MetaDataTarget {
   resizeBitmap(sectors: number, setNewBits: boolean): void {
     const bitmap = this.emptyBitmap(sectors);
     bitmap.adoptFrom(this.bitmap, setNewBits);
-    // No backup has the new blocks, whatever the peers have there.
+    // The peers may have the same in the new blocks, but no backup has, and no disk of day 0: after a shrink they are not zeros.
     if (sectors > this.bitmap.sectors)
-      bitmap.setRange(trackedSlot(this.superblock), this.bitmap.sectors, sectors - this.bitmap.sectors);
+      for (const slot of [trackedSlot(this.superblock), ...unusedSlots(this.superblock)])
+        bitmap.setRange(slot, this.bitmap.sectors, sectors - this.bitmap.sectors);
     this.changes.endFlush();
     this.bitmap.setComplete(false);
     bitmap.setComplete(true);

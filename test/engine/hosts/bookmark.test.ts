@@ -109,6 +109,20 @@ test('a block whose peer ack is still due is not called zero', async () => {
   expect(await blocksIn(snapshot(b, [a, b]), ({ zero }) => !zero)).toEqual([8]);
 });
 
+test('data that a shrink has cut off are not called zero after resize --assume-clean', async () => {
+  const world = new World(1);
+  const [a, b] = [new TestHost(world, 0), new TestHost(world, 1)];
+  startAll([a, b]);
+  a.must({ command: 'new-current-uuid', minor, clearBitmap: true, forceResync: false });
+  waitInSync(world, [a, b]);
+  a.primary();
+  snapshot(a, [a, b]);
+  write(a, 4000);
+  for (const size of [DATA_SECTORS / 2, 0])
+    a.must({ command: 'resize', minor, size, assumePeerHasSpace: false, assumeClean: true });
+  expect(await blocksIn(snapshot(a, [a, b]), ({ zero }) => !zero)).toContain(4000);
+});
+
 test('a resync counts as a change', async () => {
   const { world, a, b } = twoInSync();
   snapshot(b, [a, b]);
