@@ -36,6 +36,18 @@ test.each([
   expect(failureAdvice(call('drbdmeta'), complaint, 255)).toContain("with 'drbdadm create-md r0'");
 });
 
+test('a snapshot without meta-data is no reason to run create-md on the live disk', () => {
+  const dump = { ...call('drbdmeta'), words: ['-', 'v09', '/dev/vg/snapshot', 'internal', 'cbt-dump'] };
+  expect(failureAdvice(dump, 'No valid meta data found\n', 255)).toMatch(/^check the path of the snapshot/);
+});
+
+test.each([
+  ['Can not drop the bitmap when both sides have a disk', 'with the new file there first'],
+  ['Probably this node is marked as intentional diskless on a peer', 'on the other nodes first'],
+])('a node loses or gets its disk in the wrong order: %s', (complaint, order) => {
+  expect(failureAdvice(call('drbdsetup'), `${complaint}\n`, 10)).toContain(order);
+});
+
 test('whatever else went wrong is not explained', () => {
   expect(failureAdvice(call('drbdmeta'), '', 20)).toBeUndefined();
   expect(failureAdvice(call('drbdsetup'), '', 255)).toBeUndefined();

@@ -38,10 +38,19 @@ export function failureAdvice(
       `the meta-data on this disk are valid, but list node-id ${own} as a peer, as on a copy of another host's disk: in a dump\n` +
       `  (drbdadm dump-md) swap the numbers of 'peer[${own}]' and of the section of that host, then drbdmeta restore-md`
     );
+  if (foundNoMetaData(tool, complaint, code) && words.includes('cbt-dump'))
+    return `check the path of the snapshot. If the disk had grown and 'drbdadm resize' had not run yet, make a full backup`;
   if (foundNoMetaData(tool, complaint, code))
     return `if the disk is new to DRBD, create its meta-data with 'drbdadm create-md ${resource}', then run 'drbdadm adjust ${resource}'`;
   if (/^new-(minor|peer)$/.test(words[0] ?? '') && /exists already|already exists/.test(complaint))
-    return `${resource} is up already, at least in part: 'drbdadm adjust ${resource}' brings up what is missing`;
+    return (
+      `${resource} is up already, at least in part: 'drbdadm adjust ${resource}' brings up what is missing.\n` +
+      `  If that fails too, another resource has this minor: 'drbdsetup status --verbose' shows which`
+    );
+  if (complaint.includes('Can not drop the bitmap when both sides have a disk'))
+    return `that peer still has its disk: run 'drbdadm adjust ${resource}' with the new file there first, then here`;
+  if (complaint.includes('marked as intentional diskless on a peer'))
+    return `run 'drbdadm adjust ${resource}' with the new file on the other nodes first, then here`;
   if (words[0] === 'primary' && complaint.includes('Need access to UpToDate data'))
     return (
       `'drbdadm why ${resource}' shows where the newest data are. If the resource is new, 'drbdadm primary --force ${resource}'\n` +
