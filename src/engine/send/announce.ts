@@ -33,8 +33,8 @@ import { committedDevice, committedState } from '../model/state-change';
 import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask';
 import { peerDeviceOptions } from '../options';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
-import { sendVoters } from './tell-voters';
-import { sendCopyRecord, sendStamp } from './tell-stamp';
+import { repeatVoters, sendVoters } from './tell-voters';
+import { repeatStampAndCopyRecord, sendCopyRecord, sendStamp } from './tell-stamp';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -350,5 +350,9 @@ export function noteAnnounced(peerDevice: PeerDevice, told: Partial<Announced>):
 
 /** A volume that is added while the nodes are connected has no connect transaction, so it starts its own handshake (engine.md 5.6). */
 export function announceVolume(peerDevice: PeerDevice): void {
-  if (peerDevice.connection.now.cstate === ConnectionState.Connected) sendInitialParameters(peerDevice);
+  if (peerDevice.connection.now.cstate !== ConnectionState.Connected) return;
+  // These are sent only when they change, and a peer without the volume has skipped them.
+  repeatVoters(peerDevice);
+  repeatStampAndCopyRecord(peerDevice);
+  sendInitialParameters(peerDevice);
 }

@@ -28,3 +28,11 @@ export function sendCopyRecord(peer: PeerDevice): void {
     ...(record ?? { sources: 0, comparedUpTo: 0 }),
   });
 }
+
+export function repeatStampAndCopyRecord(peer: PeerDevice): void {
+  const { connection, device, session } = peer;
+  const told = session.toldStamp;
+  if (told !== undefined) connection.link.sendData({ type: 'P_STAMP', volume: device.vnr, ...told });
+  session.toldCopyRecord = undefined;
+  sendCopyRecord(peer);
+}

@@ -25,6 +25,11 @@ export function sendVoters({ connection, device, session }: PeerDevice, ofDevice
   connection.link.sendData({ type: 'P_VOTERS', volume: device.vnr, ...fieldsOf(report) });
 }
 
+export function repeatVoters(peer: PeerDevice): void {
+  peer.session.toldVoters = undefined;
+  sendVoters(peer);
+}
+
 export function tellVoters(device: Device): void {
   const report = ownReport(device);
   for (const peer of device.peerDevices)

@@ -269,3 +269,49 @@ test('stamps do not flush what the application has left in the cache', () => {
   a.machine.medium('/dev/sda').readStable(0, stable);
   expect(stable[0]).toBe(1);
 });
+
+describe('a connected peer that adds the volume later', () => {
+  function addedOnOneHost() {
+    const layout = { disks: 2, clients: 0 };
+    const { cluster, restore } = writtenAfter(({ named }) => [snapshotOfDisk(named[1])], layout);
+    const [a, b] = cluster.named;
+    const addVolume = (host: TestHost): void => {
+      host.must({ command: 'new-minor', resource, minor: 0, volume: 0, options: {} });
+      cluster.settle();
+    };
+    cluster.demote(a);
+    for (const host of [a, b]) host.must({ command: 'detach', minor: 0, force: false, diskless: false });
+    for (const host of [a, b]) host.must({ command: 'del-minor', minor: 0 });
+    b.log.length = 0;
+    addVolume(a);
+    a.reattach();
+    cluster.settle();
+    return { cluster, a, b, restore, addVolume };
+  }
+
+  test('skips our stamps and stays connected', () => {
+    const { b } = addedOnOneHost();
+    expect(b.kernelLog()).toContain('P_STAMP packet received for volume 0');
+    expect(b.kernelLog()).not.toContain('conn(');
+  });
+
+  test('is told again what it has skipped', () => {
+    const { a, b, addVolume } = addedOnOneHost();
+    addVolume(b);
+    const [ofA, ofB] = [a, b].map(({ engine }) => engine.minors.get(0)?.peerDevices[0]);
+    expect(ofA?.session.toldStamp).toBeDefined();
+    expect(ofA?.session.toldVoters).toBeDefined();
+    expect([ofB?.session.reportedStamp, ofB?.votersReport]).toEqual([
+      ofA?.session.toldStamp,
+      ofA?.session.toldVoters,
+    ]);
+  });
+
+  test('finds out that its disk is set back', () => {
+    const { cluster, b, restore, addVolume } = addedOnOneHost();
+    restore();
+    addVolume(b);
+    b.reattach();
+    cluster.expectHealthy(2);
+  });
+});
