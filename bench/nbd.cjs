@@ -276,11 +276,22 @@ const fill = { ...seq, once: true };
 const committed = (iodepth, fsync) => ({ ...job('randwrite', '4k', iodepth), fsync });
 const transactions = { custom: pgbench, unit: 'a second' };
 const onBlockDevice = { UDRBD_BLOCK_DEVICES: 'yes' };
+/** `inC` is a block device in user space that replicates nothing: what the way through FUSE costs any program. */
+const besidePlainLoop = () => ({
+  ours: ours(2, onBlockDevice),
+  theirs: others(plainLoop, 2, onBlockDevice),
+  inC: () => nbdFuse(nbdkit()),
+});
 const besideVitastor = (key) => ({
   key,
   isExtra: true,
   needs: ['fio', 'etcd', 'etcdctl'],
-  servers: { ours: ours(2), encrypted: ours(2, { UDRBD_ENCRYPT: 'yes' }), theirs: others(vitastor, 2) },
+  servers: {
+    ours: ours(2),
+    encrypted: ours(2, { UDRBD_ENCRYPT: 'yes' }),
+    theirs: others(vitastor, 2),
+    bareFile,
+  },
   rows: [
     ['commits', committed(1, 1)],
     ['4k write qd32, a flush every 32', committed(32, 32)],
@@ -292,6 +303,8 @@ const besideVitastor = (key) => ({
     [`${key}${index + 1}: against Vitastor, ${name}`, kind],
     // Reads do not reach the peer.
     ...(kind.rw.includes('read') ? [] : [[`${key}${index + 1}, encrypted`, kind, 'encrypted']]),
+    // One copy and no server: the most that the disk allows.
+    ...(key === 'V' ? [[`V${index + 1}, the bare file in our place`, kind, 'bareFile']] : []),
   ]),
 });
 const groups = [
@@ -351,9 +364,12 @@ const groups = [
   },
   {
     key: 'S',
-    needs: ['sqlite3', 'mkfs.ext4', 'losetup'],
-    servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
-    rows: [['S1: SQLite transaction', { custom: sqlite, unit: 'a second' }]],
+    needs: ['sqlite3', 'mkfs.ext4', 'losetup', 'nbdkit', 'nbdfuse'],
+    servers: besidePlainLoop(),
+    rows: [
+      ['S1: SQLite transaction', { custom: sqlite, unit: 'a second' }],
+      ['S1, nbdkit under nbdfuse in our place', { custom: sqlite, unit: 'a second' }, 'inC'],
+    ],
   },
   {
     key: 'L',
@@ -428,11 +444,12 @@ const groups = [
   {
     key: 'T',
     realGibibytes: 100,
-    needs: ['mkfs.ext4', 'fstrim', 'losetup'],
-    servers: { ours: ours(2, onBlockDevice), theirs: others(plainLoop, 2, onBlockDevice) },
+    needs: ['mkfs.ext4', 'fstrim', 'losetup', 'nbdkit', 'nbdfuse'],
+    servers: besidePlainLoop(),
     rows: [
       ['T1: real disk, mkfs.ext4 of 100 GiB', { custom: mkfs, unit: 'ms' }],
       ['T2: real disk, fstrim of 100 GiB', { custom: fstrim, unit: 'ms' }],
+      ['T2, nbdkit under nbdfuse in our place', { custom: fstrim, unit: 'ms' }, 'inC'],
     ],
   },
 ];

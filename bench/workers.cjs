@@ -2,7 +2,8 @@
 /*
  * Two busy resources on one host: node bench/workers.cjs [--rounds 5] [--seconds 3]
  * With one worker, with two, and on two separate daemons, which is the most that this machine's processors allow. The disks are in memory
- * and there is no peer, so the processors set the rate. Also shows the processor time that the host spends outside its workers. Needs fio.
+ * and there is no peer, so the processors set the rate. Also shows the processor time that the host spends outside its workers,
+ * and the memory of an idle host. Needs fio.
  */
 const fs = require('node:fs');
 const path = require('node:path');
@@ -34,6 +35,13 @@ function measure(volumes, job) {
   return { rate, inside: spent('workers') - before[0], outside: spent('supervisors') - before[1] };
 }
 
+/** MiB of all of a host's processes, without the code that they share. */
+function memoryOf([{ lab }]) {
+  const { workers, supervisors } = processesOf(lab.runFile('alpha', ''));
+  const own = (pid) => /^Pss_Anon:\s+(\d+)/m.exec(fs.readFileSync(`/proc/${pid}/smaps_rollup`, 'latin1'))[1];
+  return Math.round([...workers, ...supervisors].reduce((sum, pid) => sum + Number(own(pid)), 0) / 1024);
+}
+
 const JOBS = {
   '4 KiB writes, depth 32': '--rw=randwrite --bs=4k --iodepth=32',
   '1 MiB writes, depth 8': '--rw=write --bs=1m --iodepth=8',
@@ -41,6 +49,7 @@ const JOBS = {
 
 try {
   const setups = [host(2, 1), host(2, 2), [...host(1, 1), ...host(1, 1)]];
+  console.log(`Idle: ${memoryOf(setups[0])} MiB with one worker, ${memoryOf(setups[1])} MiB with two\n`);
   row(
     'job',
     'one worker',
