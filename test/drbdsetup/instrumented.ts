@@ -269,6 +269,7 @@ function toSnapshots(lines: readonly string[]): readonly ResourceSnapshot[] {
     drbd8Compat: false,
     options: {
       'auto-promote': variables.auto_promote === 1,
+      quorum: 'majority',
       'on-no-quorum': variables.on_no_quorum === 1 ? 'suspend-io' : 'io-error',
     },
     info: resourceInfo(Role.Secondary),
@@ -280,6 +281,7 @@ function toSnapshots(lines: readonly string[]): readonly ResourceSnapshot[] {
         metaDevice: '/dev/sda',
         metaIndex: -3,
         options: {
+          'resync-after': 7,
           'al-extents': each.al_extents,
           'read-balancing': readBalancing[each.read_balancing] ?? 'prefer-local',
         },
