@@ -10,12 +10,12 @@ import { runReal, withoutStackedDevices, writeConfig } from './drbdadm-real';
 
 const CONFIGURATIONS = Number(process.env.UDRBD_CONFIGURATIONS ?? 300);
 const home = process.cwd();
-let tally = { identical: 0, corrected: 0, differing: [] as string[] };
+let tally = { identical: 0, corrected: [] as string[], differing: [] as string[] };
 
 beforeEach(() => {
   process.chdir(fs.mkdtempSync(path.join(os.tmpdir(), 'drbdadm-current-')));
   fs.writeFileSync('nothing', '');
-  tally = { identical: 0, corrected: 0, differing: [] };
+  tally = { identical: 0, corrected: [], differing: [] };
 });
 afterEach(() => {
   const directory = process.cwd();
@@ -31,12 +31,11 @@ async function compare(label: string, node: string, args: readonly string[]): Pr
   const [theirs, ours] = [real.stdout, own.stdout];
   const isUsage = theirs.startsWith('\nUSAGE: ');
   if (own.exit === real.exit && ours === theirs) tally.identical++;
-  else if (real.crashed || isCutOff(own.stderr)) tally.corrected++;
-  else if (
-    own.exit === real.exit &&
-    (isUsage || withoutStackedDevices(ours) === withoutStackedDevices(theirs))
-  )
-    tally.corrected++;
+  else if (real.crashed) tally.corrected.push('crash of the real tool');
+  else if (isCutOff(own.stderr)) tally.corrected.push('cut-off file');
+  else if (own.exit === real.exit && isUsage) tally.corrected.push('usage text');
+  else if (own.exit === real.exit && withoutStackedDevices(ours) === withoutStackedDevices(theirs))
+    tally.corrected.push('stacked device');
   else {
     const [wanted, got] = [theirs.split('\n'), ours.split('\n')];
     const at = wanted.findIndex((line, index) => line !== got[index]);
@@ -48,11 +47,12 @@ async function compare(label: string, node: string, args: readonly string[]): Pr
 
 function report(what: string): void {
   const { identical, corrected, differing } = tally;
+  const kinds = [...Map.groupBy(corrected, (kind) => kind)].map(([kind, all]) => `${kind}: ${all.length}`);
   process.stderr.write(
-    `drbdadm, ${what}: ${identical} runs identical, ${corrected} corrected, ${differing.length} differ\n`,
+    `drbdadm, ${what}: ${identical} runs identical, ${corrected.length} corrected (${kinds.join(', ')}), ${differing.length} differ\n`,
   );
   expect(differing.join('\n')).toBe('');
-  expect(identical).toBeGreaterThan(10 * corrected);
+  expect(identical).toBeGreaterThan(10 * corrected.length);
 }
 
 withCurrentRelease(
