@@ -183,7 +183,8 @@ const ONLY_IN_RELEASE = [
 function filesLeftOut(suite, isRelease) {
   if (!suite) return ONLY_IN_SUITES;
   if (suite === 'short') return [...ONLY_IN_SUITES, ...LONG_FILES, ...TIMED_FILES];
-  return isRelease ? [] : ONLY_IN_RELEASE;
+  // CI never runs a suite that needs files from outside, so there is no time to save.
+  return isRelease || suites[suite]?.needs ? [] : ONLY_IN_RELEASE;
 }
 
 const read = (name) => fs.readFileSync(path.join(__dirname, '..', name), 'utf8');

@@ -33,6 +33,12 @@ test('every test file is in the release check, or needs files from outside', () 
   expect(isRun('test/kubernetes/cluster/unknown.test.ts')).toBe(false);
 });
 
+test('a suite that needs files from outside runs all its files, also without UDRBD_RELEASE', () => {
+  const outside = Object.keys(suites).filter((name) => suites[name]?.needs !== undefined);
+  expect(outside).toContain('reactor');
+  expect(outside.flatMap((name) => filesLeftOut(name, false))).toEqual([]);
+});
+
 test.each(['clock', 'clockless'])(
   "the release check's lane %s is planned for less than four hours",
   (lane) => {
