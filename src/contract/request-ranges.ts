@@ -17,10 +17,11 @@ const CONTEXTS: Partial<Record<ControlCommand, OptionContext>> = {
   invalidate: 'invalidate',
 };
 
-/** The engine clamps these, or refuses them with DRBD's own code, if they fit into 32 bits. */
+/** If they fit into 32 bits, the engine takes these, clamps them, or refuses them with DRBD's own code. */
 const LEFT_TO_ENGINE = [
   'al-extents',
   'block-size',
+  'congestion-extents',
   'al-stripes',
   'al-stripe-size-kB',
   'resync-after',

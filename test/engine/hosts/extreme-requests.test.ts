@@ -106,3 +106,16 @@ test('every default is in its range', () => {
     rangeRefusal({ command: 'new-minor', resource: 'r0', minor: 0, volume: 0, options }),
   ).toBeUndefined();
 });
+
+test('congestion-extents may be below the minimum of drbd.conf, as with the kernel module', () => {
+  const refusalOf = (extents: number) =>
+    rangeRefusal({
+      command: 'net-options',
+      resource: 'r0',
+      peerNodeId: 1,
+      options: { 'congestion-extents': extents },
+      setDefaults: false,
+    });
+  expect(refusalOf(4)).toBeUndefined();
+  expect(refusalOf(-1)?.code).toBe(ErrorCode.InvalidRequest);
+});
