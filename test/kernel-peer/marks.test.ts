@@ -90,7 +90,8 @@ async function forgetOurMarks(): Promise<void> {
   const clean = dump.stdout.replace(/^bitmap\[\d+\] \{[^}]*\}/gm, (slot) =>
     slot.replace(/0x[0-9a-f]+/gi, '0x0000000000000000'),
   );
-  fs.writeFileSync(file, clean);
+  // What a verify has found is among udrbd's own records, which a dump keeps in comments.
+  fs.writeFileSync(file, clean.replace(/^# udrbd-bytes .*\n/gm, ''));
   const { status, stderr } = await ours.ask('drbdmeta', '--force', ...words, 'restore-md', file);
   if (status !== 0) throw new Error(`restore-md: ${status} ${stderr}`);
 }
