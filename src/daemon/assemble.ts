@@ -26,7 +26,7 @@ import { ScrubNotes } from './scrub/scrub-notes';
 import { HostVotes } from './votes/host-votes';
 import { compareCopies } from './scrub/compare-copies';
 import { HostDisks } from './disk/host-disks';
-import { stateFolderOf } from '../host-files/last-known-disk';
+import { knownDisksFolderOf } from '../host-files/last-known-disk';
 import { workerOf } from '../host-files/worker-files';
 import { OwnResyncs } from './workers/own-resyncs';
 import { type DaemonSettings } from './daemon-settings';
@@ -61,7 +61,7 @@ export function assemble(settings: DaemonSettings, records: () => Records | unde
     (resource) => workerOf(directory, resource) !== undefined,
   );
   const resyncs = new OwnResyncs(() => host, queue);
-  const knownDisks = new HostDisks(`${stateFolderOf(directory)}/disks`, () => host);
+  const knownDisks = new HostDisks(knownDisksFolderOf(directory), () => host);
   const ask = (request: ControlRequest, respond: (reply: ControlReply) => void): void =>
     votes.attend(request, respond, (toVotes) =>
       knownDisks.attend(request, toVotes, (answer) =>

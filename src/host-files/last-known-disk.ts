@@ -7,6 +7,10 @@ import { MACHINE_RUN_DIRECTORY } from './minor-lock';
 export const stateFolderOf = (runDirectory: string): string =>
   runDirectory === MACHINE_RUN_DIRECTORY ? '/var/lib/drbd' : path.join(runDirectory, 'lib');
 
+/** One file for each volume, named like its vote, with the label of the disk that it had last. */
+export const knownDisksFolderOf = (runDirectory: string): string =>
+  path.join(stateFolderOf(runDirectory), 'disks');
+
 export const lastKnownDiskFile = (runDirectory: string, minor: number): string =>
   path.join(stateFolderOf(runDirectory), `drbd-minor-${minor}.lkbd`);
 

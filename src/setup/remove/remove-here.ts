@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { sameHost } from '../../config/host-names';
-import { lastKnownDiskFile } from '../../host-files/last-known-disk';
+import { knownDisksFolderOf, lastKnownDiskFile } from '../../host-files/last-known-disk';
 import { runDirectoryPath } from '../../host-files/run-directory';
 import { DiskState } from '../../contract/states';
 import { scrubFileOf, SET_ASIDE, SHARED } from '../../host-files/scrub/records';
@@ -220,6 +220,7 @@ function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
     backgroundLog(name),
     ...encryptedPeerPaths(votesFolderOf(process.env), name),
     ...voteFilesOf(votesFolderOf(process.env), name),
+    ...voteFilesOf(knownDisksFolderOf(runDirectoryPath(process.env)), name),
     ...['.json', '.lock', SET_ASIDE, SHARED].map((suffix) =>
       scrubFileOf(runDirectoryPath(process.env), name, suffix),
     ),
