@@ -1,12 +1,9 @@
 /** Activates extents before they are needed: those ahead of a sequential writer, and those around the writes of a scattered one. */
-import { AL_UPDATES_PER_TRANSACTION } from '../../metadata/activity-log';
 import { type Scheduler } from '../ports';
 import { AL_EXTENT_SECTORS, extentOfSector } from './extents';
 
 /** The most extents that are activated ahead of a sequential writer, and the fewest that it must have written in a row. */
 const [MOST_AHEAD, LEAST_AHEAD] = [16, 2];
-/** One discard of fstrim spans more than MOST_AHEAD extents. Such a writer gets room for this many of its requests. */
-const REQUESTS_AHEAD = 4;
 /** Writes count as scattered when SCATTERED of them have waited for the log within SCATTERED_WITHIN milliseconds. */
 const [SCATTERED, SCATTERED_WITHIN] = [64, 10_000];
 /** A scattered write activates its whole group of GROUP extents, if USED_OF_GROUP of them are in the log already. */
@@ -37,25 +34,22 @@ export class ExtentForecast {
 
   /** `isActive`: the write did not have to wait for the log. */
   noteWrite(sector: number, sectors: number, isActive: boolean): void {
-    // fstrim leaves out the blocks that are in use, so a gap that is smaller than the request does not end a run.
-    if (sector < this.runEnd || sector - this.runEnd >= sectors) {
+    if (sector !== this.runEnd) {
       this.runStart = sector;
       this.aheadUpTo = 0;
       if (!isActive) this.activateAround(extentOfSector(sector));
     }
     this.runEnd = sector + sectors;
-    if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead(sectors);
+    if (sector - this.runStart >= LEAST_AHEAD * AL_EXTENT_SECTORS) this.activateAhead();
   }
   /** Activates the next extents while half of the previous batch is still ahead of the writer. */
-  private activateAhead(sectors: number): void {
+  private activateAhead(): void {
     const next = extentOfSector(this.runEnd - 1) + 1;
-    const most = Math.max(MOST_AHEAD, extentOfSector(REQUESTS_AHEAD * sectors));
-    const count = Math.min(most, extentOfSector(this.runEnd - this.runStart));
+    const count = Math.min(MOST_AHEAD, extentOfSector(this.runEnd - this.runStart));
     if (this.aheadUpTo - next > count / 2 || !this.log.mayReference(count)) return;
-    const from = Math.max(next, this.aheadUpTo);
+    const first = Math.max(next, this.aheadUpTo);
     this.aheadUpTo = next + count;
-    for (let first = from; first < this.aheadUpTo; first += AL_UPDATES_PER_TRANSACTION)
-      this.log.activate(first, Math.min(first + AL_UPDATES_PER_TRANSACTION, this.aheadUpTo));
+    this.log.activate(first, this.aheadUpTo);
   }
   /** Otherwise a log that starts empty would cost a transaction for each of its extents. Nothing is evicted for a guess. */
   private activateAround(extent: number): void {

@@ -244,21 +244,6 @@ test('a sequential writer waits for the log only at first, and nothing beyond th
   expect([log.referenced, Math.max(...hotAfterCrash(disk.stable, backing))]).toEqual([0, 59]);
 });
 
-test('the discards of fstrim, 128 MiB each with small gaps, wait for the log only at first', () => {
-  const { clock, disk, backing } = machine(1, 1237, 400);
-  const log = backing.activityLog;
-  const [group, inUse] = [32 * AL_EXTENT_SECTORS, 2048];
-  const waited: number[] = [];
-  for (let start = 0; start + group <= backing.bitmap.sectors; start += group) {
-    if (!log.begin(start + inUse, group - inUse, { onExtentsActive: () => undefined }))
-      waited.push(start / group);
-    clock.settle();
-    log.end(start + inUse, group - inUse);
-  }
-  expect(waited).toEqual([0, 1]);
-  expect([log.referenced, hotAfterCrash(disk.stable, backing).size]).toEqual([0, 400]);
-});
-
 /** Writes once to each of `extents`, so many milliseconds apart; how many had to wait, and what a crash would resync. */
 function writeScattered(alExtents: number, extents: readonly number[], pause = 0): [number, number] {
   const { clock, disk, backing } = machine(1, alExtents, 400);
