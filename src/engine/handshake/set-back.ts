@@ -63,7 +63,7 @@ export function admitsDisk(device: Device): boolean {
   if (verdicts.includes('give-up')) {
     superblock.flags &= ~(DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE);
     giveUp(device, witnesses.map(witnessOf));
-    // Beside a Primary with quorum, or as that Primary, we have voted anew.
+    // If a connected Primary has quorum, or we are that Primary, our vote is already for its UUID.
     if (device.resource.usesQuorum && !hasWorkingPrimary(device)) rejoinWithoutVote(device);
   } else if (verdicts.includes('wait')) return false;
   else witnesses.forEach(accept);
