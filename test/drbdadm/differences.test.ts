@@ -226,7 +226,21 @@ test('a resource given up after a failure is told once, not on every pass', asyn
   const answer = await drbdadm('alpha', ['-c', file, '-s', set, '-m', '/bin/true', 'up', 'r0']);
   const told = answer.stderr.split('\n').filter((line) => line.includes('skipped due to earlier error'));
   expect(new Set(told).size).toBe(told.length);
-  expect(answer.exit).toBe(0);
+  expect(answer.exit).toBe(1);
+});
+
+test.each([
+  ['primary', 141],
+  ['create-md', 141],
+  ['status', 0],
+  ['dump-md', 0],
+])('%s exits with %i when its back end is ended by SIGPIPE', async (command, exit) => {
+  const ended = path.join(directory, 'ended');
+  fs.writeFileSync(ended, '#!/bin/sh\nkill -PIPE $$\n', { mode: 0o755 });
+  const words = ['-c', configured(plain), '-s', ended, '-m', ended, command, 'r0/0'];
+  expect(
+    await drbdadm('alpha', command === 'primary' || command === 'status' ? words.with(-1, 'r0') : words),
+  ).toMatchObject({ exit });
 });
 
 test.each([

@@ -9,7 +9,7 @@ import { Patience, within } from '../execution/time-limits';
 export interface CallResult {
   /** It has succeeded only in part: what follows is done, and drbdadm fails at its end. */
   readonly isIncomplete?: boolean;
-  /** Exit status; 128 and more: killed by a signal; -1: nobody reads its output any more; 256: ran out of time with its messages suppressed. */
+  /** Exit status; 128 and more: killed by a signal; 256: ran out of time with its messages suppressed. */
   readonly code: number;
   /** Standard error, if it was held. */
   readonly errors: string;
@@ -136,6 +136,11 @@ export async function runInProcess(
   return { code: 256, errors: held, output, timedOut: settings.errors === 'shown' };
 }
 
+const PRINTING = /^(status|show|role|cstate|dstate|get-gi|show-gi|cbt-status|cbt-dump|dump-md)$/;
+/** drbdmeta's command follows the minor, the format, the device and the index. */
+const onlyPrints = ({ tool, words }: BackEndCall): boolean =>
+  PRINTING.test(words[tool === 'drbdmeta' ? 4 : 0] ?? '');
+
 /** Runs a program, found through PATH unless `file` has a slash. Its standard output is ours. */
 export async function runProgram(
   file: string,
@@ -167,8 +172,9 @@ export async function runProgram(
     io.stderr(`The handler was ended by ${result.signal}\n`);
     return { ...ended, code: shellStatus({ signal: result.signal }) };
   }
-  if (result.signal !== undefined)
-    return { ...ended, code: result.signal === 'SIGPIPE' ? -1 : shellStatus({ signal: result.signal }) };
+  // As in `drbdadm status | head`: the reader has what it wanted.
+  if (result.signal === 'SIGPIPE' && onlyPrints(call)) return { ...ended, code: 0 };
+  if (result.signal !== undefined) return { ...ended, code: shellStatus({ signal: result.signal }) };
   if (shown) io.stderr('Can not exec\n');
   return { ...ended, code: 20 };
 }

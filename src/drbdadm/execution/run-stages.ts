@@ -97,8 +97,6 @@ function isReady(run: Pick<DeferredRun, 'finished'>, entry: DeferredEntry): bool
 function finish(run: DeferredRun, entry: DeferredEntry, code: number): void {
   if (code === 0) return;
   if (fatalStages.has(entry.stage)) run.failedResources.add(entry.resource);
-  // Ended by SIGPIPE: the resource is given up, but the run goes on (drbdadm.md section 10).
-  if (code < 0) return;
   run.failures += 1;
   run.progress?.failed(entry.command, code);
 }

@@ -123,8 +123,7 @@ export class StepRunner {
   private async fallBack(step: Extract<Step, { kind: 'fall-back' }>): Promise<number> {
     const first = await this.perform(step.first);
     if (step.shownCodes.includes(first.code)) this.output.stderr(first.errors);
-    // An end by SIGPIPE counts as success here, too.
-    if (first.code <= 0) return 0;
+    if (first.code === 0) return 0;
     if (step.finalCodes.includes(first.code)) return first.code;
     return step.second.length === 0 && step.thenComplain === undefined ? first.code : this.second(step);
   }
