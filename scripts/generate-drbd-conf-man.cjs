@@ -197,7 +197,7 @@ const sections = [
     'proxy',
     'proxy_options',
     [
-      'Options of \\fBdrbd\\-proxy\\fR(8); in `common`, a resource, or as `options { }` where a proxy is named. `plugin { }` lists plugins, one',
+      'Options of `drbd-proxy`(8); in `common`, a resource, or as `options { }` where a proxy is named. `plugin { }` lists plugins, one',
       'a statement.',
     ],
   ],

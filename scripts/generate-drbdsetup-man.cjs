@@ -58,7 +58,7 @@ function remark(option) {
   const parts = [
     ...(values === undefined ? [] : [`Values: ${values}${unit === undefined ? '' : ` (${unit})`}.`]),
     ...(hasDefault && option.group !== 'startup' ? [`Default: ${option.default}.`] : []),
-    ...(option.since === undefined ? [] : [`Since drbd-utils ${option.since}.`]),
+    ...(option.since === undefined ? [] : [`LINBIT's tools know it since ${option.since}.`]),
   ];
   return parts.join(' ');
 }
@@ -92,7 +92,7 @@ function optionSets(document) {
 function commandEntry(name, command) {
   const argument = (text) =>
     text === '{resource|all}' ? `[${italic('resource')} | ${bold('all')}]` : italic(text);
-  const since = command.since === undefined ? [] : [escape(`Since drbd-utils ${command.since}.`)];
+  const since = command.since === undefined ? [] : [escape(`LINBIT's tools know it since ${command.since}.`)];
   return [
     '.TP',
     [bold(name), ...command.arguments.map(argument)].join(' '),

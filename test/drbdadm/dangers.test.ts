@@ -120,7 +120,9 @@ describe('check', () => {
       environment,
       io,
     );
-    expect(stdout.replaceAll(/\s+/g, ' ')).toContain('No effect in udrbd: the daemon has one thread.');
+    expect(stdout.replaceAll(/\s+/g, ' ')).toContain(
+      'No effect in udrbd: the system chooses the processors.',
+    );
   });
 });
 
