@@ -3,7 +3,7 @@
  * Order on disk: bitmap, activity log, superblock, each on stable storage before the next. Repeating it is harmless.
  */
 import { AL_BLOCK_BYTES, alBlocks, writesThatEmpty } from '../metadata/activity-log';
-import { bitmapBytes } from '../metadata/layout';
+import { bitmapBytes, roundUp } from '../metadata/layout';
 import { hasCounters } from '../metadata/meta-record';
 import { DeviceFlag, MAGIC_08 } from '../metadata/superblock-flags';
 import { clearSurplusBits, usedBytes } from './bitmap-rows';
@@ -59,7 +59,8 @@ function markEverything(tool: Tool, md: MetaData): number {
     'Activity log was disabled, and this node did not stop cleanly as primary.\n' +
       'Marking the whole device out-of-sync in all bitmap slots.\n',
   );
-  fillBitmap(tool, md.device, md.layout.bitmapByte, usedBytes(md), 'set-all');
+  // Whole blocks, so that a bitmap whose last block the device cuts short is refused before anything is written.
+  fillBitmap(tool, md.device, md.layout.bitmapByte, roundUp(usedBytes(md), 4096), 'set-all');
   if (tool.format === 'v09') clearSurplusBits(tool, md);
   emptyLog(md, true);
   return setClean(tool, md);

@@ -10,6 +10,11 @@ import { currentPrograms, withCurrentRelease } from './current-release';
 
 const IMAGES = Number(process.env.DRBDMETA_IMAGES ?? 300);
 const FIRST_SEED = Number(process.env.DRBDMETA_SEED ?? 1);
+/** The recording also has those that once differed. */
+const SEEDS = [
+  ...Array.from({ length: IMAGES }, (_, index) => FIRST_SEED + index),
+  ...(process.env.UDRBD_RECORD === '1' ? [2701160] : []),
+];
 
 const scratch = new ScratchHost();
 afterAll(() => scratch.remove());
@@ -30,7 +35,7 @@ withCurrentRelease(
   async () => {
     const recording: Record<number, Entry[]> = {};
     const differing: string[] = [];
-    for (let seed = FIRST_SEED; seed < FIRST_SEED + IMAGES; seed++) {
+    for (const seed of SEEDS) {
       const theirs = (recording[seed] = await playSession(seed, scratch, real));
       const ours = await playSession(seed, scratch, (argv) => runHere(scratch, argv));
       const at = theirs.findIndex((entry, index) => !isDeepStrictEqual(entry, ours[index]));
@@ -41,7 +46,7 @@ withCurrentRelease(
     }
     const commands = Object.values(recording).flat().length;
     process.stderr.write(
-      `drbdmeta: ${IMAGES - differing.length} of ${IMAGES} random images are identical, with ${commands} commands\n`,
+      `drbdmeta: ${SEEDS.length - differing.length} of ${SEEDS.length} random images are identical, with ${commands} commands\n`,
     );
     if (process.env.UDRBD_RECORD === '1')
       fs.writeFileSync(`${goldenFolder}/sessions-9.36.json.gz`, zlib.gzipSync(JSON.stringify(recording)));
