@@ -5,9 +5,11 @@ const path = require('node:path');
 const { bold, italic, escape, remark } = require('./generate-drbdsetup-man.cjs');
 const root = path.dirname(__dirname);
 
-/** Text with `code` words, as lines of a manual page. */
+/** Text with `code` words, as lines of a manual page. A line `.PP` or `.IP` starts a paragraph. */
 const prose = (...lines) =>
-  lines.map((line) => escape(line).replace(/`([^`]+)`/g, (_, word) => `\\fB${word}\\fR`));
+  lines.map((line) =>
+    /^\.[IP]P$/.test(line) ? line : escape(line).replace(/`([^`]+)`/g, (_, word) => `\\fB${word}\\fR`),
+  );
 const items = (pairs) => pairs.flatMap(([what, ...text]) => ['.TP', bold(what), ...prose(...text)]);
 const example = (text) => ['.PP', '.RS 4', '.nf', ...text.trim().split('\n').map(escape), '.fi', '.RE'];
 
@@ -62,15 +64,15 @@ resource r0 {
   ),
   '.PP',
   ...prose(
-    'A word consists of letters, digits and ./_-, up to 128 of them. Any other text is put in double quotes, up to 255',
+    'A word has up to 128 characters, which are letters, digits, `.`, `/`, `_` or `-`. Put any other text in double quotes, up to 255',
     'characters on one line; a backslash makes the next character an ordinary one. A name that looks like a keyword, a number',
     'or an address has to be quoted, too: `on "host" { }`.',
   ),
   '.PP',
   ...prose(
-    'A number may have one of the suffixes K, M, G (KiB, MiB, GiB) and s (sectors of 512 bytes); without one',
-    'it counts in the unit of the option, which the reference below names. A boolean option without value means yes; `no-` in',
-    'front of its name means no.',
+    'A number may end in K, M or G (KiB, MiB, GiB), or in s (sectors of 512 bytes). Without such a suffix',
+    'it counts in the unit of the option, which the reference below names. A boolean option without a value means yes. With `no-` in',
+    'front of its name, as in `no-tcp-cork;`, it means no.',
   ),
   '.SH SECTIONS',
   '.SS At the top level',
@@ -83,7 +85,7 @@ resource r0 {
     ['global { }', 'Settings of the tools: see GLOBAL STATEMENTS.'],
     [
       'common { }',
-      'Options that every resource inherits. Takes the option sections of a resource, but no hosts.',
+      'Options that every resource inherits. It can contain the same option sections as a resource, but no hosts.',
     ],
     ['resource NAME { }', 'One resource.'],
     [
@@ -92,36 +94,50 @@ resource r0 {
     ],
     [
       'require-drbd-module-version-OP X.Y.Z;',
-      'Refuses the configuration unless the driver version fits; OP is eq, ne, gt, ge, lt or le.',
+      'Refuses the configuration unless the version of DRBD that udrbd reports compares to X.Y.Z as OP says:',
+      'eq (equal), ne (not equal), gt (greater), ge (greater or equal), lt (less) or le (less or equal).',
     ],
   ]),
   '.SS In a resource',
   ...items([
     [
       'on HOST... { }',
-      'A host: `node-id N;`, `address [FAMILY] ADDRESS:PORT;`, and statements about volumes that apply to this host only. Several',
+      'A host, by the name that `uname -n` prints there. The section has `node-id N;`, a number that is unique in the resource,',
+      'and `address [FAMILY] ADDRESS:PORT;`. It can also have statements about volumes, which then apply to this host only. Several',
       'hosts can share one section, as the hosts of a stacked resource do.',
     ],
-    ['floating [FAMILY] ADDRESS:PORT { }', 'A host that is known by its address.'],
+    [
+      'floating [FAMILY] ADDRESS:PORT { }',
+      'Like `on`, but the section applies to whichever host has this IP address, whatever its name.',
+    ],
     [
       'stacked-on-top-of RESOURCE { }',
-      'The hosts of another resource, whose device is the disk of this one.',
+      'Used in place of an `on` section, to replicate the device of RESOURCE further. That device is the backing disk here,',
+      'and the section applies to the hosts of RESOURCE. A resource with such a section is called stacked.',
     ],
     [
       'volume N { }',
-      'A volume: `device [NAME] minor N;`, `disk PATH;` or `disk none;` (diskless), `meta-disk internal;`, `meta-disk PATH;`',
-      '(flexible) or `meta-disk PATH [INDEX];`, `disk { }` with options, and in a host `tiebreaker no;`. In a resource it',
-      'applies to all hosts. A resource with one volume may omit `volume 0 { }` around these statements.',
+      'A volume, which is one replicated device. In a resource, the section applies to all hosts; in an `on` section, to that host.',
+      'A resource with one volume may omit `volume 0 { }` around the following statements.',
+      '.IP',
+      '`device [NAME] minor N;` makes the volume /dev/drbdN. `disk PATH;` names the backing disk, and `disk none;` makes the host diskless.',
+      '`disk { }` holds options. In an `on` section, `tiebreaker no;` keeps a diskless host from deciding quorum.',
+      '.IP',
+      '`meta-disk internal;` puts the meta-data at the end of the backing disk. `meta-disk PATH;` puts them on a disk of their own.',
+      '`meta-disk PATH [INDEX];` puts them in the area number INDEX of a disk that is divided into areas of 128 MiB; type those brackets.',
     ],
     [
       'connection { }',
-      'Two hosts: `host A [address ADDRESS:PORT | port N];` twice, or in one `path { }` for each network path; `net { }`,',
-      '`disk { }` and `volume N { disk { } }` with options for this connection alone. An address may be followed by',
-      '`via proxy on HOST { inside ADDRESS; outside ADDRESS; }` or `via outside-address ADDRESS`, the address under which others reach it.',
+      'A connection between two hosts. Name each with `host NAME [address ADDRESS:PORT | port N];`. If the hosts are joined by several networks,',
+      'put such a pair of statements into one `path { }` for each network.',
+      '`net { }`, `disk { }` and `volume N { disk { } }` hold options for this connection alone.',
+      '.IP',
+      'To replicate through `drbd-proxy`(8), follow an address with `via proxy on HOST { inside ADDRESS; outside ADDRESS; }`.',
+      'If the peer has to reach a host under another address, as behind NAT, follow its address with `via outside-address ADDRESS`.',
     ],
     [
       'connection-mesh { hosts A B C; net { } }',
-      'A connection between every pair of these hosts. Two hosts need neither this nor a connection section.',
+      'A connection between every pair of these hosts. A resource with only two hosts needs neither this nor a connection section.',
     ],
     [
       'template-file FILE;',
@@ -135,9 +151,13 @@ resource r0 {
   ),
   '.SS Precedence',
   ...prose(
-    'Options of a resource take precedence over common ones, those of a connection over those of its resource, those of a host',
-    'volume over those of the resource. A disk option in a volume of the resource, or in a connection, that contradicts',
-    'an outer section is an error, not an override. The node ids of two hosts without `node-id` are derived from their addresses.',
+    'The more specific section wins. An option of a resource overrides one in `common`. An option of a connection, or of a volume',
+    'in an `on` section, overrides one of the resource.',
+    '.PP',
+    'Disk options are an exception in two places: in a `volume` section directly in the resource, and in a connection. There, a value that contradicts',
+    'an outer section is an error (`ambiguous-inheritance`), not an override.',
+    '.PP',
+    'If a resource has two hosts and neither has a `node-id`, their ids are derived from their addresses.',
   ),
   '.SH GLOBAL STATEMENTS',
   ...items([
@@ -150,20 +170,25 @@ resource r0 {
       'udev-always-use-vnr;',
       'Names of udev links end with the volume number, also where there is one volume only.',
     ],
-    ['minor-count N;', 'How many minors the driver makes room for (1 to 255).'],
+    [
+      'minor-count N;',
+      "How many devices DRBD's kernel module makes room for (1 to 255). udrbd does not need it, and only prints it in `drbdadm sh-mod-parms`.",
+    ],
     [
       'dialog-refresh N;',
-      'How often `wait-con-int` updates its clock, in seconds (0 to 600, default 1; 0 is never).',
+      'How often `drbdadm wait-con-int` updates the time that it displays, in seconds (0 to 600, default 1; 0 is never).',
     ],
     [
       'cmd-timeout-short, cmd-timeout-medium, cmd-timeout-long N;',
-      'How long drbdsetup or drbdmeta may take, in seconds (0 to 900, 0 is forever; default 5, 600 and 0).',
+      'How many seconds `drbdadm` lets a program that it calls run, from 0 to 900; 0 is forever. Most calls have the short limit, by default 10.',
+      'Slower ones, such as attach, down, primary and resize, have the medium limit, by default 600.',
+      'Handlers, and work on meta-data such as create-md, have the long limit, by default 0.',
     ],
   ]),
 ];
 
 const sections = [
-  ['options', 'resource_options', ['Options of the resource as a whole; in `common`, in a resource.']],
+  ['options', 'resource_options', ['Options of the whole resource; in `common` or a resource.']],
   ['net', 'show_net_options', ['Options of connections; in `common`, a resource, a connection or a mesh.']],
   ['disk', 'attach', ['Options of the local disk; in `common`, a resource or a volume.']],
   [
@@ -180,25 +205,26 @@ const sections = [
     'startup',
     'startup_options',
     [
-      'How long `wait-connect` and `wait-con-int` wait; in `common` or a resource. A stacked resource waits for twice its',
-      '`connect-int` instead unless `stacked-timeouts;` is written here.',
+      'How long `drbdadm wait-connect`, `wait-sync` and `wait-con-int` wait; in `common` or a resource. A stacked resource ignores these',
+      'timeouts, and waits for twice its `connect-int`, unless this section has the statement `stacked-timeouts;`.',
     ],
   ],
   [
     'handlers',
     'handlers',
     [
-      'Shell commands that are run on events; in `common` or a resource. They find the resource in',
-      'DRBD_RESOURCE, volumes in DRBD_VOLUME, DRBD_MINOR and DRBD_LL_DISK, node ids in DRBD_MY_NODE_ID and DRBD_NODE_ID_N. ' +
-        'In a resource without node ids, DRBD_PEER and DRBD_PEERS name the other host, as in DRBD 8.4.',
+      'Shell commands that are run on events; in `common` or a resource. A handler learns what the event is about from its environment.',
+      'DRBD_RESOURCE is the resource. DRBD_VOLUME, DRBD_MINOR and DRBD_LL_DISK are the numbers, minors and backing disks of the volumes.',
+      "DRBD_MY_NODE_ID is this host's node id, and DRBD_NODE_ID_N the name of the host with the id N.",
+      'In a resource without node ids, DRBD_PEER and DRBD_PEERS name the other host, as in DRBD 8.4.',
     ],
   ],
   [
     'proxy',
     'proxy_options',
     [
-      'Options of `drbd-proxy`(8); in `common`, a resource, or as `options { }` where a proxy is named. `plugin { }` lists plugins, one',
-      'a statement.',
+      'Options of `drbd-proxy`(8); in `common` or a resource. For one proxy alone, put them in `options { }` inside its `proxy on` section.',
+      '`plugin { }` chooses the compression, with one statement for each plugin, as in `plugin { zstd level 3; }`.',
     ],
   ],
 ];

@@ -24,8 +24,9 @@ const head = [
   `tool: usually ${bold('drbdadm')}(8) calls it according to the configuration files.`,
   'The daemon takes the place of the DRBD kernel module; a request that configures something starts it if needed.',
   '.PP',
-  'Options may stand anywhere and may be abbreviated. Numbers take one of the units k (KiB), M (MiB), G (GiB) and s (sectors of',
-  '512 bytes); without a unit they count in the unit of the option. A boolean option without value means yes.',
+  'Options may come before or after the arguments, and may be abbreviated. A boolean option without a value means yes.',
+  'A number may end in k (KiB), M (MiB), G (GiB) or s (sectors of 512 bytes).',
+  'Otherwise it counts in the unit that is given with the option below.',
 ];
 
 function valueText(option) {
@@ -58,7 +59,7 @@ function remark(option) {
   const parts = [
     ...(values === undefined ? [] : [`Values: ${values}${unit === undefined ? '' : ` (${unit})`}.`]),
     ...(hasDefault && option.group !== 'startup' ? [`Default: ${option.default}.`] : []),
-    ...(option.since === undefined ? [] : [`LINBIT's tools know it since ${option.since}.`]),
+    ...(option.since === undefined ? [] : [`drbd-utils has this option from ${option.since} on.`]),
   ];
   return parts.join(' ');
 }
@@ -89,14 +90,48 @@ function optionSets(document) {
   return [...sets.values()];
 }
 
+/** Used in place of the summaries of `drbdsetup help`, which have to stay as in drbd-utils. */
+const summaries = {
+  primary: 'Make this node Primary, so that programs can use the volumes of the resource.',
+  secondary: 'Make this node Secondary. This is refused while a device is in use.',
+  attach: 'Give a volume its backing disk, lower_dev. ADDRESSES AND DEVICES explains the arguments.',
+  'disk-options': 'Change the options of an attached backing disk.',
+  detach: "Stop using the backing disk of a volume. The node becomes Diskless, and uses its peers' disks.",
+  connect: 'Connect to a peer, and keep trying until it answers.',
+  disconnect: 'End the connection to a peer. It stays StandAlone until the next connect.',
+  resize: 'Change the size of a volume, normally after you have enlarged its backing disks on all nodes.',
+  'peer-device-options': 'Change the options of one volume towards one peer, such as the rates of a resync.',
+  'new-current-uuid': "Create a new current UUID, which identifies the generation of the disk's data.",
+  'pause-sync': 'Pause the resync of a volume with a peer.',
+  'resume-sync': 'Continue a resync that pause-sync has paused.',
+  'cbt-flush':
+    'Write the record of changed blocks to the disk, so that a snapshot contains it. Run suspend-io first. See drbdadm(8).',
+  'cbt-start':
+    'Begin a new, empty record of changed blocks, after cbt-flush and the snapshot. id is up to 16 hexadecimal digits of your choice.',
+  outdate: 'Mark the local data as Outdated, which means that another node has newer data.',
+  verify: "Start comparing the local disk with a peer's. Blocks that differ are counted as out-of-sync.",
+  dstate: 'Show the state of the backing disk, such as UpToDate.',
+  'show-gi': 'As get-gi, with explanations.',
+  'get-gi':
+    'Show the data generation identifiers: the UUIDs by which this node and the peer decide which disk has the newer data.',
+  'check-resize':
+    'Record the size of the backing disk, so that its meta-data can be found if it is resized while detached.',
+  'wait-connect-volume': 'Wait until one volume is connected to the peer.',
+  'wait-connect-connection': 'Wait until all volumes are connected to the peer.',
+  'wait-connect-resource': 'Wait until all peers are connected.',
+  'forget-peer':
+    'Remove a peer that will not come back from the meta-data, which frees its bitmap slot. Run del-peer first.',
+};
+
 function commandEntry(name, command) {
   const argument = (text) =>
     text === '{resource|all}' ? `[${italic('resource')} | ${bold('all')}]` : italic(text);
-  const since = command.since === undefined ? [] : [escape(`LINBIT's tools know it since ${command.since}.`)];
+  const since =
+    command.since === undefined ? [] : [escape(`drbd-utils has this command from ${command.since} on.`)];
   return [
     '.TP',
     [bold(name), ...command.arguments.map(argument)].join(' '),
-    escape(command.summary),
+    escape(summaries[name] ?? command.summary),
     ...since,
   ];
 }
@@ -105,32 +140,49 @@ const items = (pairs) => pairs.flatMap(([what, text]) => ['.TP', bold(what), esc
 
 const tail = [
   '.SH ADDRESSES AND DEVICES',
-  `A minor is a number or ${bold('/dev/drbdN')}. Addresses of paths are ${italic('family')}:${italic('host')}:${italic('port')} with the families ipv4`,
-  '(the default), ipv6 (the host in brackets), sdp and ssocks. Lower devices are block devices or regular files; the index of',
-  'their meta-data is internal, flexible or a number.',
+  `A ${italic('minor')} names a volume by its device: ${bold('/dev/drbdN')}, or only the number N.`,
+  '.PP',
+  `The address of a path is ${italic('family')}:${italic('host')}:${italic('port')}. The family is ipv4 (the default), ipv6, sdp or ssocks.`,
+  'Put an IPv6 address in brackets.',
+  '.PP',
+  `${italic('lower_dev')} is the backing disk, and ${italic('meta_data_dev')} the disk with its meta-data. Each is a block device or a regular file.`,
+  `${italic('meta_data_index')} is internal (at the end of the backing disk), flexible (on a disk of their own),`,
+  'or the number of an area of 128 MiB on a shared disk.',
   '.SH EVENTS',
   `${bold('events2')} prints a line for everything that changes: an action, an object, and words of the form key:value.`,
-  'Actions are exists (the state at the start, ended by the line "exists -"), create, change, destroy, rename, and call and',
-  'response for helper programs. Objects are resource, device, connection, peer-device, path and helper. A change shows the',
-  `keys that changed, with ${bold('--full')} all of them, with ${bold('--diff')} as OLD->NEW. promotion_score rates this`,
-  'host as a Primary: 10000 if all its disks are usable, 100 for each that is UpToDate, 1 for each replica.',
-  `With ${bold('--poll')} the letter n on standard input prints the current state, and anything else ends the stream. The stream also ends`,
-  'with the daemon (exit status 121), and soon after the reader closes the pipe (0; 141 if there was a line to write).',
-  'tail(1) watches the pipe, and holds it open for up to 0.3 s if drbdsetup is killed. A reader that is too slow misses',
-  'events, and gets the resulting state instead.',
+  'It begins with the current state, in lines with the action exists, and ends that part with the line "exists -".',
+  'Later actions are create, change, destroy and rename; call and response mark the start and the end of a handler.',
+  'The objects are resource, device, connection, peer-device (a volume on a peer), path and helper (a handler).',
+  '.PP',
+  `A change line has only the keys that changed. ${bold('--full')} prints all keys, and ${bold('--diff')} prints values as OLD->NEW.`,
+  '.PP',
+  'The key promotion_score says how good a Primary this host would be; higher is better. It is 0 without quorum or without access to UpToDate data.',
+  'Otherwise it is the sum of 10000 if every volume has a local disk that is UpToDate, Consistent or Inconsistent,',
+  '100 for each local disk that is UpToDate, and 1 for each UpToDate copy of the volume that has the fewest.',
+  '.PP',
+  `${bold('events2')} exits with 121 when the daemon ends. It also exits soon after its reader has closed the pipe:`,
+  'with 141 if it had a line to write, and otherwise with 0. To notice a closed pipe, it runs tail(1).',
+  'If drbdsetup is killed, that tail keeps the pipe open for up to 0.3 seconds.',
+  '.PP',
+  'A reader that is too slow misses events, and gets the resulting state instead.',
   '.SH WAITING',
-  `The ${bold('wait-connect-*')} commands end when the peer is connected, ${bold('wait-sync-*')} when both disks are UpToDate`,
-  'and no resync is under way; both fail with status 5 when a connection is StandAlone, unless --wait-after-sb says otherwise. The time-outs',
-  'are in seconds, and 0 means forever. --degr-wfc-timeout applies if the cluster was degraded before, --outdated-wfc-timeout if',
-  'the peer was outdated, --wfc-timeout otherwise.',
+  `The ${bold('wait-connect-*')} commands succeed when the peer is connected. The ${bold('wait-sync-*')} commands succeed when both disks are UpToDate`,
+  'and no resync is running. All fail with status 5 at their timeout, or when a connection is StandAlone, unless you give --wait-after-sb.',
+  'wait-sync-* also fails with 5 if a disk is not UpToDate, and no resync starts within 3 seconds.',
+  '.PP',
+  'The timeouts are in seconds. The default, 0, waits for ever. --outdated-wfc-timeout applies to a peer whose disk is known to be Outdated,',
+  '--degr-wfc-timeout to a peer that was already missing when this node last had its disk attached, and --wfc-timeout to all others.',
+  '.PP',
+  'If the resource is not up, these commands print "Unknown resource", but exit with 0, as those of drbd-utils do.',
+  `In scripts, prefer ${bold('drbdadm wait-connect')} and ${bold('drbdadm wait-sync')}, which exit with 10 in that case.`,
   '.SH ADDITIONAL COMMAND',
   `${bold('drbdsetup proc-drbd')} prints what /proc/drbd would hold, with the devices as DRBD 8.4 listed them.`,
   '.SH EXIT STATUS',
   ...items([
     ['0', 'Done, or nothing to do.'],
-    ['1', 'Bad resource name; get-gi or show-gi on a diskless device.'],
-    ['5', 'Timeout (wait-*); the disk state is lower than Outdated.'],
-    ['10', 'The request was refused; the object does not exist.'],
+    ['1', 'The resource name is invalid, or get-gi or show-gi was run on a diskless device.'],
+    ['5', 'A wait-* command has failed (see WAITING), or outdate found a disk state below Outdated.'],
+    ['10', 'The request was refused, or the resource, device or peer does not exist.'],
     ['11', 'The change of state was refused.'],
     ['16', 'The change needs a local disk.'],
     ['17', 'The change needs UpToDate data.'],
@@ -142,27 +194,30 @@ const tail = [
   ]),
   '.SH ENVIRONMENT',
   ...items([
-    ['UDRBD_RUN_DIR', 'The run directory, which selects the daemon.'],
-    ['UDRBD_DRBDD', 'The daemon to start.'],
+    ['UDRBD_RUN_DIR', "The directory with the daemon's sockets, which selects the daemon. See FILES."],
+    ['UDRBD_DRBDD', 'The program to start as the daemon, if none runs.'],
     [
       'UDRBD_COMPAT',
-      '9.22 selects the output format of drbd-utils 9.22, whose drbdadm cannot parse newer show output.',
+      'With the value 9.22, drbdsetup prints the output format of drbd-utils 9.22. The drbdadm of that release needs this to read the output of show.',
     ],
     ['__DRBD_NODE__', 'The name of this host, instead of what uname says.'],
-    ['UDRBD_RESIDENT', 'With no, the command does not use the resident process; see drbdd(8).'],
+    [
+      'UDRBD_RESIDENT',
+      'With no, the command starts in a process of its own. Otherwise it may run in a helper process of the daemon, which saves start-up time; see drbdd(8).',
+    ],
   ]),
   '.SH FILES',
   ...items([
-    ['/run/udrbd', 'The run directory of root; others have $XDG_RUNTIME_DIR/udrbd or /tmp/udrbd-UID.'],
+    ['/run/udrbd', 'The run directory of root. Other users have $XDG_RUNTIME_DIR/udrbd or /tmp/udrbd-UID.'],
     [
       'control.sock',
       'The control socket, in the run directory. Only the owner of the run directory and root may use it.',
     ],
-    ['drbdd.log', 'The log of the daemon.'],
-    ['proc-drbd', 'The version lines of /proc/drbd.'],
+    ['drbdd.log', 'The log of the daemon, in the run directory.'],
+    ['proc-drbd', 'In the run directory: the version lines that the kernel module shows in /proc/drbd.'],
     [
       'lock/drbd-147-MINOR.udrbd',
-      'The lock that drbdsetup or drbdmeta holds while it changes that minor; for root in /var/run/drbd. Other commands wait up to a second for it.',
+      'The lock that drbdsetup or drbdmeta holds while it changes that minor. Other commands wait up to a second for it. For root, this path is below /var/run/drbd.',
     ],
   ]),
   '.SH EXAMPLES',
