@@ -243,10 +243,17 @@ describe('a volume that is mounted in a pod', () => {
     expect(await filesIn('restored', 'n1')).toEqual(['first']);
   });
 
-  test('is cloned with such files', async () => {
-    await write('third');
-    await apply(claim('clone', { ...CLASS, dataSource: { kind: 'PersistentVolumeClaim', name: 'origin' } }));
-    expect(await filesIn('clone', 'n3')).toEqual(['first', 'second', 'third']);
+  // LINSTOR clones in LVM and ZFS pools, and the kernels of test machines have neither.
+  test('stays writable when LINSTOR refuses to clone it in a file pool', async () => {
+    await apply(
+      claim('clone', { ...CLASS, dataSource: { kind: 'PersistentVolumeClaim', name: 'origin' } }),
+      pod('clone', idleSpec('n3', 'Filesystem', ['clone'])),
+    );
+    await eventually(async () =>
+      expect(await kubectl('events --for pvc/clone')).toContain('unsupported storage pools'),
+    );
+    await kubectl('delete pod/clone pvc/clone');
+    await inPod('origin', 'echo third >/origin/third.txt; sync /origin/third.txt');
   });
 
   test('is rolled back on every node, once its pod is gone', async () => {
@@ -255,9 +262,9 @@ describe('a volume that is mounted in a pod', () => {
     for (const node of NODES) expect(await filesIn('origin', node)).toEqual(['first']);
   });
 
-  test('is deleted, with its snapshot and its copies', async () => {
-    const names = await Promise.all(['origin', 'restored', 'clone'].map(resourceOf));
-    await kubectl('delete volumesnapshot/first pvc/restored pvc/clone pvc/origin');
+  test('is deleted, with its snapshot and its copy', async () => {
+    const names = await Promise.all(['origin', 'restored'].map(resourceOf));
+    await kubectl('delete volumesnapshot/first pvc/restored pvc/origin');
     await kubectl(`wait --for=delete pv ${names.join(' ')} --timeout=240s`);
     for (const node of NODES)
       await eventually(async () =>
@@ -399,7 +406,7 @@ test('a mounted XFS grows, and its pod uses the new space', async () => {
   await kubectl('delete pod/grower pvc/xfs');
 });
 
-test('csi-sanity passes on the storage class, with snapshots and clones', async () => {
+test('csi-sanity passes on the storage class, with snapshots', async () => {
   fs.copyFileSync(`${KIT}/bin/csi-sanity`, `${SHARED}/csi-sanity`);
   // With the driver's default, one replica, detaching deletes a diskless resource. That can come before the demotion that
   // follows an unmount, and unlike Kubernetes, csi-sanity does not try again.
@@ -408,11 +415,12 @@ test('csi-sanity passes on the storage class, with snapshots and clones', async 
     `${SHARED}/parameters.json`,
     JSON.stringify({ ...own, 'csi.storage.k8s.io/fstype': undefined }),
   );
-  const skipped = MOUNTED_EXT4_GROWS ? '' : 'node-expand is called after';
+  const skipped = `from an existing source volume${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
+  tell('SKIPPED: LINSTOR cannot clone a volume in a file pool');
   if (!MOUNTED_EXT4_GROWS) tell('SKIPPED: growing a mounted ext4 needs CAP_SYS_RESOURCE');
   const output = await on(
     'n3',
-    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color ${skipped && `--ginkgo.skip '${skipped}'`} --csi.testvolumeparameters /shared/parameters.json \\
+    `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '${skipped}' --csi.testvolumeparameters /shared/parameters.json \\
       --csi.endpoint plugins/linstor.csi.linbit.com/csi.sock --csi.controllerendpoint pods/*/volumes/*/socket-dir/csi.sock \\
       --csi.mountdir $PWD/sanity-mount --csi.stagingdir $PWD/sanity-stage --csi.testvolumesize ${64 << 20} --csi.testvolumeexpandsize ${128 << 20}`,
   );

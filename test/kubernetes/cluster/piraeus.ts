@@ -91,20 +91,16 @@ export async function startOperator(): Promise<void> {
   fs.cpSync(`${KIT}/operator`, `${SHARED}/operator`, { recursive: true });
   fs.writeFileSync(`${SHARED}/operator/kustomization.yaml`, JSON.stringify(overlay));
   await kubectl('apply --server-side -k /shared/operator');
-  // The operator allows only the patches by which a later linstor-csi adds NFS exports.
-  await kubectl(`${PIRAEUS} create role older-csi --verb=get,update --resource=configmaps`);
-  await kubectl(
-    `${PIRAEUS} create rolebinding older-csi --role=older-csi --serviceaccount=piraeus-datastore:linstor-csi-controller`,
-  );
   await kubectl(`${PIRAEUS} wait --for=condition=Available deployment --all --timeout=300s`);
 }
 
 const CSI_ARGUMENTS = [
-  // The operator's own, without --enable-consistency-groups, which linstor-csi 1.11 does not know.
+  // The operator's own.
   '--csi-endpoint=unix://$(ADDRESS)',
   '--property-namespace=$(PROPERTY_NAMESPACE)',
   '--label-by-storage-pool=$(LABEL_BY_STORAGE_POOL)',
   '--enable-rwx=$(ENABLE_RWX)',
+  '--enable-consistency-groups=$(ENABLE_CONSISTENCY_GROUPS)',
   '--nfs-reactor-config-map-name=$(NFS_REACTOR_CONFIG_MAP_NAME)',
   // Pods move to a node that has just returned, which the driver would treat as offline for a minute.
   '--node-cache-timeout=10s',
