@@ -36,6 +36,8 @@ const CLASS = { storageClassName: 'udrbd' };
 const MOUNTED_EXT4_GROWS = capabilities().includes('SYS_RESOURCE');
 const tell = (text: string): void =>
   void process.stderr.write(`piraeus, after ${Math.round(process.uptime())} s: ${text}\n`);
+/** scripts/run-suite.cjs counts the lines that begin so. */
+const tellSkipped = (why: string): void => void process.stderr.write(`SKIPPED: ${why}\n`);
 const resourceOf = (name: string): Promise<string> =>
   kubectl(`get pvc ${name} -o jsonpath={.spec.volumeName}`);
 const ready = (name: string): Promise<string> =>
@@ -416,8 +418,8 @@ test('csi-sanity passes on the storage class, with snapshots', async () => {
     JSON.stringify({ ...own, 'csi.storage.k8s.io/fstype': undefined }),
   );
   const skipped = `from an existing source volume${MOUNTED_EXT4_GROWS ? '' : '|node-expand is called after'}`;
-  tell('SKIPPED: LINSTOR cannot clone a volume in a file pool');
-  if (!MOUNTED_EXT4_GROWS) tell('SKIPPED: growing a mounted ext4 needs CAP_SYS_RESOURCE');
+  tellSkipped('LINSTOR cannot clone a volume in a file pool');
+  if (!MOUNTED_EXT4_GROWS) tellSkipped('growing a mounted ext4 needs CAP_SYS_RESOURCE');
   const output = await on(
     'n3',
     `cd /var/lib/kubelet; /shared/csi-sanity --ginkgo.no-color --ginkgo.skip '${skipped}' --csi.testvolumeparameters /shared/parameters.json \\
