@@ -1,6 +1,18 @@
 /** The real Piraeus from a folder of programs (docs/internals/tests.md): its images, and its operator. */
 import fs from 'node:fs';
-import { DEBIAN, eventually, FOLDER, here, kube, kubectl, layer, NODES, on, SHARED } from './cluster';
+import {
+  capabilities,
+  DEBIAN,
+  eventually,
+  FOLDER,
+  here,
+  kube,
+  kubectl,
+  layer,
+  NODES,
+  on,
+  SHARED,
+} from './cluster';
 
 export const KIT = process.env.UDRBD_PIRAEUS;
 export const PIRAEUS = '-n piraeus-datastore';
@@ -29,6 +41,13 @@ const SYSTEMD_ENTRY = [
   'sh',
 ];
 
+/**
+ * systemd's SIGTERM to all of the unit's processes can hit the `systemctl` that drbd-reactor starts on getting that signal.
+ * The export then stays on a cordoned node.
+ */
+const SIGNAL_ONLY_REACTOR = `cd etc/systemd/system; mkdir drbd-reactor.service.d
+  printf '[Service]\\nKillMode=mixed\\n' >drbd-reactor.service.d/kill.conf`;
+
 async function load(name: string, entry: string[], script: string, base?: string, nodes = ''): Promise<void> {
   const layers = [base ?? `${FOLDER}/images/busybox.layer`, await layer(name, script)];
   await kube('image', `localhost/${name}:1`, JSON.stringify(entry), ...layers);
@@ -40,7 +59,7 @@ async function loadImages(): Promise<void> {
   const xfs = `cp -a '${KIT}/xfsprogs/.' .`;
   await Promise.all([
     load('server', ['/usr/bin/piraeus-entry.sh'], `cp -a '${KIT}/server/.' .; ${xfs}`, DEBIAN),
-    load('nfs-server', SYSTEMD_ENTRY, `cp -a '${KIT}/nfs-server/.' .`, DEBIAN),
+    load('nfs-server', SYSTEMD_ENTRY, `cp -a '${KIT}/nfs-server/.' .; (${SIGNAL_ONLY_REACTOR})`, DEBIAN),
     load('ha-controller', [], `cp ${bin}/ha-controller agent`, DEBIAN),
     load('operator', [], `cp ${bin}/piraeus-operator manager; cp ${bin}/gencert .`, undefined, 'n3'),
     ...Object.entries(IMAGES).map(([name, { programs, base, nodes }]) =>
@@ -105,6 +124,16 @@ const CSI_ARGUMENTS = [
   // Pods move to a node that has just returned, which the driver would treat as offline for a minute.
   '--node-cache-timeout=10s',
 ];
+/** Ganesha ends if it may not declare itself an I/O flusher, which needs CAP_SYS_RESOURCE. */
+function ganeshaPatches(): object[] {
+  if (KIT === undefined || capabilities().includes('SYS_RESOURCE')) return [];
+  const file = 'default-config.tmpl';
+  const value = fs
+    .readFileSync(`${KIT}/nfs-server/etc/nfs-helper/${file}`, 'utf8')
+    .replace('NFS_Port', 'Allow_Set_Io_Flusher_Fail = true; NFS_Port');
+  const patch = JSON.stringify([{ op: 'replace', path: `/data/${file}`, value }]);
+  return [{ target: { kind: 'ConfigMap', name: 'linstor-csi-nfs-server-templates' }, patch }];
+}
 const CHART_VALUES = fs.readFileSync(`${__dirname}/../../../packaging/helm/udrbd/values.yaml`, 'utf8');
 /** The chart's values for this cluster, which has no affinity controller. */
 export const piraeusValues = {
@@ -114,6 +143,7 @@ export const piraeusValues = {
   cluster: {
     spec: {
       affinityController: { enabled: false },
+      patches: ganeshaPatches(),
       controller: {
         podTemplate: {
           spec: {
