@@ -2,12 +2,13 @@
 import { ReplicationState, DiskState, Role } from '../../contract/states';
 import { goDiskless } from '../data/disk/attach-disk';
 import { isUnknownTo } from '../facts/data-trust';
-import { isDemotion, losesPrimary } from '../facts/derived';
+import { isDemotion, isPromotion, losesPrimary } from '../facts/derived';
 import { goes, goesTo } from '../facts/transitions';
 import { tryToGetResync } from '../handshake/get-resync';
 import { syncMetadata, writeBitmap } from '../model/meta-data';
 import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../model/state-change';
 import { reconcile } from '../reconcile/reconcile';
+import { raiseAlarm } from './alarms';
 import { runHelper } from '../send/run-helper';
 import { followBlockSize } from '../size/follow-block-size';
 import { persistSize } from '../size/persist-size';
@@ -35,7 +36,10 @@ export function deferDevice(change: StateChange, node: DeviceChange): void {
   reconcile(device);
   createUuidIfNeeded(change, node);
   syncMetadata(device);
-  if (change.new.role === Role.Primary && goesTo(node, 'haveQuorum', false)) runHelper('quorum-lost', device);
+  // The daemon that follows a reload is Primary before it has quorum.
+  const beginsWithoutQuorum = change.tag === 'reload' && isPromotion(change) && !node.new.haveQuorum;
+  if (change.new.role === Role.Primary && (goesTo(node, 'haveQuorum', false) || beginsWithoutQuorum))
+    raiseAlarm(change, 'quorum-lost', device, () => !device.now.haveQuorum);
 }
 
 /**

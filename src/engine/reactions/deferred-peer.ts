@@ -37,7 +37,7 @@ import { type DeviceChange, type PeerDeviceChange, type StateChange } from '../m
 import { notePeersBits } from '../out-of-sync/peer-data';
 import { announceNeighbour } from '../out-of-sync/peers-in-sync';
 import { noteAnnouncedOutOfSync, sendBehindUuids, sendSizes, sendState, sendUuids } from '../send/announce';
-import { runHelper } from '../send/run-helper';
+import { raiseAlarm } from './alarms';
 import { createNeededUuid, hasRefusedWrites } from '../uuid/create-needed-uuid';
 import { setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
@@ -101,7 +101,8 @@ function deferPeerDevice(
   needsState: boolean,
 ): void {
   const { peerDevice } = peer;
-  if (becomes((side) => primaryLacksData(change, side))) runHelper('pri-on-incon-degr', peerDevice);
+  if (becomes((side) => primaryLacksData(change, side)))
+    raiseAlarm(change, 'pri-on-incon-degr', peerDevice, () => !node.device.hasData);
   if (goesTo(peer, 'repl', WFBitMapS) && peerDevice.now.repl === WFBitMapS) {
     setUnflushedOutOfSync(peerDevice);
     const stands = watchDecision(peerDevice);

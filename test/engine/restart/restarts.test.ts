@@ -61,6 +61,18 @@ test.each([14, 70, 98, 140])(
   },
 );
 
+test('a diskless Primary whose peers do not return after its reload runs its handlers', () => {
+  const [cluster, client] = writing(layouts['two disks and a tiebreaker that suspend I/O'], 'last');
+  cluster.reload(client);
+  cluster.until(() => !client.machine.alive);
+  for (const host of cluster.hosts.slice(0, 2)) cluster.powerOff(host);
+  cluster.world.run(5000);
+  expect(client.kernelLog()).not.toMatch(/ (quorum-lost|pri-on-incon-degr)/);
+  cluster.world.run(20_000);
+  expect(client.kernelLog()).toContain(' quorum-lost');
+  expect(client.kernelLog()).toContain(' pri-on-incon-degr');
+});
+
 describe.each(cases)('%s', (_, layout, primary) => {
   test('each host is reloaded in turn, within a second', () => {
     const [cluster] = writing(layout, primary);
@@ -72,7 +84,8 @@ describe.each(cases)('%s', (_, layout, primary) => {
       cluster.until(() => cluster.hosts.every(isSettled));
     }
     cluster.expectAllWritten();
-    expect(cluster.logs()).not.toContain(' fence-peer');
+    cluster.world.run(30_000);
+    expect(cluster.logs()).not.toMatch(/ (fence-peer|quorum-lost|pri-on-incon-degr)/);
   });
 
   test.each([0, 30, 400])('all hosts are reloaded %i ms apart: those that are refused try again', (apart) => {
