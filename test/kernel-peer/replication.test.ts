@@ -1,6 +1,7 @@
 /** Writes in both directions between a kernel DRBD 9 and us. */
 import { randomBytes } from 'node:crypto';
 import { NbdClient } from '../../src/lab/nbd-client';
+import { until } from '../until';
 import { onKernel } from './kernel-host';
 import { Pair } from './pair';
 
@@ -58,7 +59,9 @@ kernel.test('a wrong secret is refused by both', async () => {
   await pair.kernel.sh('drbdsetup connect r0 0');
   await pair.ours.ask('drbdsetup', 'connect', 'r0', '1');
   await pair.untilConnection('StandAlone');
-  expect((await pair.kernel.ask('drbdsetup cstate r0 0')).output.trim()).toBe('StandAlone');
+  const kernelState = async () => (await pair.kernel.ask('drbdsetup cstate r0 0')).output.trim();
+  await until('the kernel is StandAlone', async () => (await kernelState()) === 'StandAlone');
+  expect(await kernelState()).toBe('StandAlone');
 });
 
 kernel.test('a diskless host of ours reads and writes through the kernel', async () => {
