@@ -198,7 +198,7 @@ export class Resumption {
     this.look();
     const missing = data.missingPeers(resource, ConnectionState.Connected);
     const now = this.host.ports.scheduler.now();
-    if (resource !== undefined) this.seekQuorum(stage, resource, now);
+    if (resource !== undefined) this.seekQuorum(stage, resource, missing);
     this.decideIn(LOOK);
     if (!isInUse(this.record.snapshot)) {
       // Until the peers are back, an open here could promote this node although a peer is Primary.
@@ -226,17 +226,20 @@ export class Resumption {
     }
   }
   /** Asks for the tiebreaker's vote, hurries the handshakes, and extends the deadline while peers or quorum are worth waiting for. */
-  private seekQuorum(stage: Waiting, resource: Resource, now: number): void {
+  private seekQuorum(stage: Waiting, resource: Resource, missing: readonly string[]): void {
+    const now = this.host.ports.scheduler.now();
     const { snapshot } = this.record;
     const { connections, devices, options } = resource;
     if (snapshot.devices.every(({ info }) => info.hasQuorum)) regainTiebreaker(resource);
     if (isOpen(snapshot)) for (const { link } of connections) link.turn?.hurry();
-    if (now >= stage.began + FIRST_CONNECTS && connections.some(isHeldUp))
-      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HOLD_UP));
+    // Such a resource prefers waiting to I/O errors.
     const suspends = resource.usesQuorum && options.onNoQuorum === 'suspend-io';
-    // When quorum returns, the promotion takes a moment more.
+    const isAwaited = connections.some(isHeldUp) || (suspends && missing.length > 0);
+    if (now >= stage.began + FIRST_CONNECTS && isAwaited)
+      stage.deadline = Math.min(stage.lastDeadline, Math.max(stage.deadline, now + AFTER_HOLD_UP));
+    // When quorum returns, the other peers and the promotion take a while more.
     if (suspends && this.data.areDisksAttached && devices.some((device) => !device.now.haveQuorum))
-      stage.deadline = Math.max(stage.deadline, now + PEER_WAIT);
+      stage.deadline = Math.max(stage.deadline, now + AFTER_HOLD_UP);
   }
   /** A peer that was UpToDate before the restart is not yet UpToDate and Established again. */
   private awaitsResync(resource: Resource): boolean {

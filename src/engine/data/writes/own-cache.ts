@@ -73,12 +73,18 @@ function failNextFlush(device: Device, how: 'once' | 'unless-found'): void {
 export function noteInheritedWrites({ io, exposedUuid }: Device): void {
   io.inheritedUuid = exposedUuid;
 }
-/** Before a newer UUID has excluded that disk, it returns as UpToDate, or the last disk with the writes leaves. */
+/** No newer UUID has excluded that disk yet. */
+const needsInherited = (device: Device): boolean =>
+  equivalentUuids(device).some((uuid) => isSetTo(device.io.inheritedUuid, uuid));
+
+/** The last disk that is known to have the inherited writes leaves. */
+const leavesWithInherited = (node: DeviceChange): boolean =>
+  ceases((side) => hasAccessibleData(node, side)) && needsInherited(node.device);
+
+/** A disk that may lack the inherited writes returns as UpToDate. */
 function losesInherited(node: DeviceChange): boolean {
   const { device, peers } = node;
-  const isInherited = (uuid: bigint): boolean => isSetTo(device.io.inheritedUuid, uuid);
-  if (ceases((side) => hasAccessibleData(node, side))) return equivalentUuids(device).some(isInherited);
-  if (!isInherited(device.exposedUuid)) return false;
+  if (!isSetTo(device.io.inheritedUuid, device.exposedUuid)) return false;
   // That disk may be our own, if it failed during the restart.
   if (node.new.disk === DiskState.UpToDate)
     return node.old.disk <= DiskState.Negotiating && device.known.lostDiskUuid === 0n;
@@ -115,13 +121,15 @@ export function followOwnCache(node: DeviceChange): void {
     return;
   }
   if (losesInherited(node) || getsOlderData(node)) failNextFlush(device, 'once');
-  if (io.flushFails === undefined && leavesWithOnlyCopy(node)) failNextFlush(device, 'unless-found');
+  if (io.flushFails === undefined && (leavesWithOnlyCopy(node) || leavesWithInherited(node)))
+    failNextFlush(device, 'unless-found');
   const isAttached = becomes((side) => node[side].disk >= DiskState.Inconsistent);
   const isGone =
     (old.disk === DiskState.Failed || old.disk === DiskState.Detaching) && now.disk === DiskState.Diskless;
   if (isGone && hasKeptCache(device)) io.cachedOn = undefined;
   if ((isAttached || isGone) && io.flushFails !== 'once' && !isServedByPeer(node)) {
-    if (mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device)))
+    const seeksInherited = io.flushFails !== undefined && needsInherited(device);
+    if (seeksInherited || mayHaveLostCache(device) || (isGone && mayPeersLackWrites(device)))
       failNextFlush(device, isAttached ? 'once' : 'unless-found');
     else io.flushFails = undefined;
   }
