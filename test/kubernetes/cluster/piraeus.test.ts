@@ -354,19 +354,25 @@ test('it also moves the pod after a cut link, and the old pod ends when the link
     await writerGoesOn();
   }));
 
+/** Makes a ReadWriteMany claim, and returns its resource once that node exports it. */
+async function serveByNfs(claimName: string, node: string): Promise<string> {
+  await apply(claim(claimName, { ...CLASS, accessModes: ['ReadWriteMany'] }));
+  await kubectl(`annotate pvc ${claimName} volume.kubernetes.io/selected-node=${node}`);
+  await kubectl(`wait --for=jsonpath={.status.phase}=Bound pvc/${claimName} --timeout=300s`);
+  const name = await resourceOf(claimName);
+  await eventually(() => writeByNfs(node, name, 'served'));
+  return name;
+}
+
 // Many kernels of test machines have no NFS client, so libnfs takes the place of the pods' mounts.
 test('a ReadWriteMany volume is served by NFS, and by another node after a power cut', async () => {
   const [spared, server] = await writersNodes();
-  await apply(claim('many-writers', { ...CLASS, accessModes: ['ReadWriteMany'] }));
-  await kubectl(`annotate pvc many-writers volume.kubernetes.io/selected-node=${server}`);
-  await kubectl('wait --for=jsonpath={.status.phase}=Bound pvc/many-writers --timeout=300s');
-  const name = await resourceOf('many-writers');
-  await eventually(() => writeByNfs(spared, name, 'first'));
-  // A cordoned node serves nothing.
+  // A cordoned node serves nothing. Later, drbd-reactor could get the order to stop just as it starts the export, and would hang.
   await kubectl(`cordon n3 ${spared}`);
-  await eventually(async () => expect(await tools(server, `drbdsetup role ${name}`)).toBe('Primary'));
+  const name = await serveByNfs('many-writers', server).finally(() => kubectl(`uncordon n3 ${spared}`));
+  await eventually(() => writeByNfs(spared, name, 'first'));
   await eventually(() => writeByNfs('n3', name, 'second'));
-  await kubectl(`uncordon n3 ${spared}`);
+  expect(await tools(server, `drbdsetup role ${name}`)).toBe('Primary');
 
   await kube('cut', server);
   await timed('reading by NFS after a power cut', () => eventually(() => readByNfs('n3', name, 'first')));

@@ -41,13 +41,6 @@ const SYSTEMD_ENTRY = [
   'sh',
 ];
 
-/**
- * systemd's SIGTERM to all of the unit's processes can hit the `systemctl` that drbd-reactor starts on getting that signal.
- * The export then stays on a cordoned node.
- */
-const SIGNAL_ONLY_REACTOR = `cd etc/systemd/system; mkdir drbd-reactor.service.d
-  printf '[Service]\\nKillMode=mixed\\n' >drbd-reactor.service.d/kill.conf`;
-
 async function load(name: string, entry: string[], script: string, base?: string, nodes = ''): Promise<void> {
   const layers = [base ?? `${FOLDER}/images/busybox.layer`, await layer(name, script)];
   await kube('image', `localhost/${name}:1`, JSON.stringify(entry), ...layers);
@@ -59,7 +52,7 @@ async function loadImages(): Promise<void> {
   const xfs = `cp -a '${KIT}/xfsprogs/.' .`;
   await Promise.all([
     load('server', ['/usr/bin/piraeus-entry.sh'], `cp -a '${KIT}/server/.' .; ${xfs}`, DEBIAN),
-    load('nfs-server', SYSTEMD_ENTRY, `cp -a '${KIT}/nfs-server/.' .; (${SIGNAL_ONLY_REACTOR})`, DEBIAN),
+    load('nfs-server', SYSTEMD_ENTRY, `cp -a '${KIT}/nfs-server/.' .`, DEBIAN),
     load('ha-controller', [], `cp ${bin}/ha-controller agent`, DEBIAN),
     load('operator', [], `cp ${bin}/piraeus-operator manager; cp ${bin}/gencert .`, undefined, 'n3'),
     ...Object.entries(IMAGES).map(([name, { programs, base, nodes }]) =>
