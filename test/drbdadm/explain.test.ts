@@ -32,7 +32,9 @@ test('a default, what it amounts to, and what the option does', async () => {
     exit: 0,
     stdout: `connection beta net, connection gamma net
   timeout  60 (6 s)  default
-      Time within which the peer must answer.
+      Time within which the peer has to answer a request. A peer that is late
+      with a write is dropped only after ko-count times this time, which is 42
+      seconds by default.
 `,
     stderr: '',
   });
@@ -62,7 +64,7 @@ test('all options of a resource are there, and each is described once', async ()
     .map(({ name }) => name);
   expect(names.length).toBeGreaterThan(80);
   expect(names.filter((name) => !stdout.includes(`\n  ${name} `))).toEqual([]);
-  expect(stdout.match(/Time within which the peer must answer\./g)).toHaveLength(1);
+  expect(stdout.match(/Time within which the peer has to answer a request\./g)).toHaveLength(1);
 });
 
 test('a pipe gets the columns alone, with what is set', async () => {
