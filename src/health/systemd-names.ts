@@ -11,4 +11,5 @@ export const backupTimer = (resource: string): string => `drbd-backup@${escaped(
 export const mountUnit = (folder: string): string => `${escaped(folder.slice(1))}.mount`;
 /** What drbd-reactor starts. While it is masked, drbd-reactor cannot promote the node. */
 export const servicesTarget = (resource: string): string => `drbd-services@${escaped(resource)}.target`;
+export const promotionUnit = (resource: string): string => `drbd-promote@${escaped(resource)}.service`;
 export const NOTIFY_TIMER = 'udrbd-notify.timer';

@@ -5,7 +5,7 @@ import { printable } from '../drbdadm/why/why-text';
 import { type ClusterAnswers, primariesOf, wantedBy, wantsDisk } from '../health/answers';
 import { type NodeState } from '../health/duties';
 import { partsOf, runsOn } from '../health/service-findings';
-import { servicesTarget } from '../health/systemd-names';
+import { promotionUnit, servicesTarget } from '../health/systemd-names';
 import { say } from '../program/write-line';
 import { ClusterError, survey } from '../status/survey';
 import { managerOf, type Move } from './choose-nodes';
@@ -26,12 +26,20 @@ export function lacking(answers: ClusterAnswers, node: string): string[] {
   );
 }
 
-async function arrival(shell: NodeShell, { answers, to }: Move, seconds: number): Promise<void> {
+/** `oust` is called for each other node that is found Primary meanwhile. */
+async function arrival(
+  shell: NodeShell,
+  { answers, to }: Move,
+  seconds: number,
+  oust?: (node: string) => Promise<void>,
+): Promise<void> {
   for (const deadline = Date.now() + seconds * 1000; ; await pause(1000)) {
-    const left = (await survey(shell.lab, [answers.name])).flatMap((now) => lacking(now, to));
+    const found = await survey(shell.lab, [answers.name]);
+    const left = found.flatMap((now) => lacking(now, to));
     if (left.length === 0) return;
     if (Date.now() > deadline)
       throw new ClusterError(`${left.join(', ')}. 'udrbd status ${answers.name}' says more.`);
+    for (const { host } of found.flatMap(primariesOf)) if (host !== to) await oust?.(host);
   }
 }
 
@@ -85,13 +93,16 @@ async function byReactor(shell: NodeShell, move: Move): Promise<void> {
   const isMasked = ({ duties }: NodeState): boolean =>
     duties?.units?.[target]?.enabled.startsWith('masked') === true;
   const rivals = answers.hosts.filter((state) => state.host !== to && wantsDisk(state) && !isMasked(state));
+  const oust = async (node: string): Promise<void> => {
+    await shell.run(node, 'systemctl', 'stop', target, promotionUnit(answers.name));
+    // systemd demotes only if the unit had started completely.
+    await shell.run(node, 'drbdadm', 'secondary', answers.name);
+  };
   await thenUndo(
     async () => {
       for (const { host } of rivals) await shell.run(host, 'systemctl', 'mask', '--runtime', target);
-      const promotion = target.replace('drbd-services@', 'drbd-promote@').replace(/target$/, 'service');
-      for (const { host } of primariesOf(answers))
-        if (host !== to) await shell.run(host, 'systemctl', 'stop', target, promotion);
-      await arrival(shell, move, PATIENCE);
+      // A mask does not end a start that is under way, so a rival can still win once.
+      await arrival(shell, move, PATIENCE, oust);
     },
     async () => {
       for (const { host } of rivals) await shell.run(host, 'systemctl', 'unmask', '--runtime', target);
