@@ -4,7 +4,7 @@ import os from 'node:os';
 import path from 'node:path';
 import { drbdadm, isCutOff } from '../drbdadm/run-drbdadm';
 import { currentPrograms, currentTree, withCurrentRelease } from './current-release';
-import { generateCommand, generateConfig, Random } from './drbdadm-generator';
+import { generateCommand, generateConfig, hasUnclosedQuote, Random } from './drbdadm-generator';
 import { generateRareConfig } from './drbdadm-rare-generator';
 import { runReal, withoutStackedDevices, writeConfig } from './drbdadm-real';
 
@@ -23,8 +23,15 @@ afterEach(() => {
   fs.rmSync(directory, { recursive: true });
 });
 
+const withoutLineNumbers = (xml: string): string => xml.replace(/(conf-file-line="[^"]*):\d+/g, '$1');
+
 /** `corrected`: a fault of the real tool that docs/internals/differences.md lists. */
-async function compare(label: string, node: string, args: readonly string[]): Promise<void> {
+async function compare(
+  label: string,
+  node: string,
+  args: readonly string[],
+  miscounts = false,
+): Promise<void> {
   const show = { FAKE_DRBDSETUP_SHOW: path.resolve('nothing') };
   const real = runReal('.', node, args, currentPrograms, show);
   const own = await drbdadm(node, args, show);
@@ -36,6 +43,8 @@ async function compare(label: string, node: string, args: readonly string[]): Pr
   else if (own.exit === real.exit && isUsage) tally.corrected.push('usage text');
   else if (own.exit === real.exit && withoutStackedDevices(ours) === withoutStackedDevices(theirs))
     tally.corrected.push('stacked device');
+  else if (own.exit === real.exit && miscounts && withoutLineNumbers(ours) === withoutLineNumbers(theirs))
+    tally.corrected.push('lines after an unclosed quote');
   else {
     const [wanted, got] = [theirs.split('\n'), ours.split('\n')];
     const at = wanted.findIndex((line, index) => line !== got[index]);
@@ -63,11 +72,12 @@ withCurrentRelease(
       const config = (index % 2 === 0 ? generateConfig : generateRareConfig)(random);
       writeConfig(config);
       for (let each = 0; each < 5; each++)
-        await compare(`#${index}`, random.pick(config.nodes), [
-          '-c',
-          'drbd.conf',
-          ...generateCommand(random, config),
-        ]);
+        await compare(
+          `#${index}`,
+          random.pick(config.nodes),
+          ['-c', 'drbd.conf', ...generateCommand(random, config)],
+          hasUnclosedQuote(config),
+        );
     }
     report('random configurations');
   },

@@ -2,7 +2,13 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { drbdadm, isCutOff, withoutAnnouncement, withoutTimeLimits } from '../drbdadm/run-drbdadm';
-import { generateCommand, generateConfig, type GeneratedConfig, Random } from './drbdadm-generator';
+import {
+  generateCommand,
+  generateConfig,
+  type GeneratedConfig,
+  Random,
+  hasUnclosedQuote,
+} from './drbdadm-generator';
 import { generateRareConfig } from './drbdadm-rare-generator';
 import { realDrbdadm, runReal, withoutNewCommands, withoutStackedDevices, writeConfig } from './drbdadm-real';
 import { isRelease } from '../depth';
@@ -57,12 +63,6 @@ function asToday(stdout: string): string {
   );
   // Without its colon, `dump` does not quote it.
   return renamed.replace(/(_name +)"([\w.]+_\d+)"/g, '$1$2');
-}
-
-/** The real tool miscounts the lines behind a quote that its line does not close (docs/internals/differences.md). */
-function hasUnclosedQuote(config: GeneratedConfig): boolean {
-  const lines = [config.text, ...config.files.values()].join('\n').split('\n');
-  return lines.some((line) => line.replace(/[^"]/g, '').length % 2 === 1);
 }
 
 /** Lines in an order that does not depend on the release, for commands whose order changed. */

@@ -326,3 +326,9 @@ function argumentsFor(random: Random, config: GeneratedConfig): readonly string[
   const names = config.resources.map(({ name }) => name);
   return random.chance(0.06) && names.length > 1 ? names : [which];
 }
+
+/** The real tool miscounts the lines behind a quote that its line does not close (docs/internals/differences.md). */
+export function hasUnclosedQuote(config: GeneratedConfig): boolean {
+  const lines = [config.text, ...config.files.values()].join('\n').split('\n');
+  return lines.some((line) => line.replace(/[^"]/g, '').length % 2 === 1);
+}
