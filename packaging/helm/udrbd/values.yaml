@@ -32,6 +32,7 @@ capabilities:
   - DAC_OVERRIDE
   - IPC_LOCK
   - SYS_RESOURCE
+  - SYS_NICE
 
 # Of the installer's pod, not of the daemon.
 resources:
@@ -51,6 +52,9 @@ piraeus:
   tlsNamespace: piraeus-datastore
   # For the satellites on the nodes above, as in LinstorSatelliteConfiguration.
   storagePools: []
+  # Without a request, busy pods starve a satellite. It then fails its liveness probe, and delays the daemon's reconnects, whose handlers it runs.
+  satelliteResources:
+    requests: { cpu: 250m }
   haArguments:
     - --v=1
     # Peers miss a Primary while its daemon reloads or restarts. The HA controller's own 5 s take that for a lost node.

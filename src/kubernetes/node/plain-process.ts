@@ -32,7 +32,8 @@ export const plainProcess: Service = {
   define: () => undefined,
   start(release, environment) {
     leavePod();
-    run([`${release}/bin/node`, `${release}/bin/drbdd`, '--detach'], environment);
+    // As CPUWeight in the unit. Without SYS_NICE, `nice` only warns.
+    run(['nice', '-n', '-10', `${release}/bin/node`, `${release}/bin/drbdd`, '--detach'], environment);
   },
   async remove() {
     const pid = isServed(RUN_DIRECTORY) ? runningPid(RUN_DIRECTORY) : undefined;

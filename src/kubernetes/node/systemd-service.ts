@@ -31,9 +31,11 @@ export function unitText(
   const command = (program: string): string =>
     ['node', program].map((name) => quoted(`${release}/bin/${name}`)).join(' ');
   // At a boot the satellite may start before the installer's pod does.
-  const steps = [
+  const additions = [
     `ExecStartPre=-${LOAD_STORAGE_MODULES.join(' ')}`,
     `ExecStop=-${command('udrbd-node')} stop-pods`,
+    // Ten times the usual: a daemon that answers pings late gets its node's pods evicted.
+    'CPUWeight=1000',
   ];
   const variables = Object.entries(environment).map(
     ([name, value]) => `Environment=${quoted(`${name}=${value}`)}`,
@@ -41,7 +43,7 @@ export function unitText(
   const before = USERS.map((name) => `${name}.service`).join(' ');
   const unit = template
     .replaceAll('/usr/bin/drbdd', () => command('drbdd'))
-    .replace(/^Environment=.*/m, () => [...steps, ...variables].join('\n'))
+    .replace(/^Environment=.*/m, () => [...additions, ...variables].join('\n'))
     .replace(/^Before=.*/m, `$& ${before}`);
   return MARK + unit;
 }

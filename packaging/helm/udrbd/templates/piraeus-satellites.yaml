@@ -29,6 +29,9 @@ spec:
         - {name: ktls-utils, $patch: delete}
         - name: linstor-satellite
           command: [/udrbd/bin/with-node-daemon, --configures, /usr/bin/piraeus-entry.sh]
+          {{- with .Values.piraeus.satelliteResources }}
+          resources: {{ toJson . }}
+          {{- end }}
           env:
             # For `kubectl exec`.
             - {name: PATH, value: "/udrbd/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
