@@ -85,6 +85,16 @@ describe.each(MANAGERS)('under %s', (manager) => {
     await healthy();
   });
 
+  step('a service that dies is started again', async () => {
+    await site.type('n1', 'systemctl kill --signal=KILL guest');
+    await site.becomes(
+      'n3',
+      'for node in n1 n2 n3; do ssh $node systemctl is-active guest && exit; done; exit 1',
+    );
+    await healthy();
+    await site.type('n3', 'udrbd move vm n1');
+  });
+
   step('each fault is in the status, on the page and in one message, and clears again', async () => {
     await site.type('n3', 'systemd-run -u page -p StandardOutput=file:/run/page udrbd dashboard');
     await site.becomes('n3', 'grep token /run/page');

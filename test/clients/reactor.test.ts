@@ -48,7 +48,7 @@ if (missing !== undefined) process.stderr.write(`SKIPPED: drbd-reactor: ${missin
         expect(
           await site.type(
             node,
-            'find /etc /var/lib -name "r0.*" -o -name srv.mount; drbdsetup events2 --now',
+            'find /etc /var/lib -name "r0.*" -o -name srv.mount -o -name "*@r0.*"; drbdsetup events2 --now',
           ),
         ).toBe('exists -\n');
     } finally {

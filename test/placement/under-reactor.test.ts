@@ -24,7 +24,9 @@ function cluster(primary: string, starting?: string, isItsUnitActive = true) {
   };
   jest.resetModules();
   jest.doMock('../../src/program/write-line', () => ({ say: () => undefined }));
-  jest.doMock('node:timers/promises', () => ({ setTimeout: async (ms) => jest.advanceTimersByTime(ms) }));
+  jest.doMock('node:timers/promises', () => ({
+    setTimeout: async (ms: number) => jest.advanceTimersByTime(ms),
+  }));
   jest.doMock('../../src/status/survey', () => ({
     ClusterError: Error,
     survey: async () => (race(), [answers()]),

@@ -1,13 +1,12 @@
 /** The timer of `udrbd init --backup`. It runs on each node with a disk, and one of them takes the backup (backup/chain/nightly.ts). */
 import fs from 'node:fs';
-import path from 'node:path';
 import { areBackupsExpected, expectBackups, forgetBackups } from '../../host-files/backup-records';
 import { runDirectoryPath } from '../../host-files/run-directory';
 import { backupTimer } from '../../health/systemd-names';
 import { type Action, actionIf } from './action';
 import { hasUnits, type Joining } from './joining';
 import { ask, enableAndStart, isActive, isEnabled, run } from '../../command/programs';
-import { hasContent, putFile, removeFiles } from './put-file';
+import { hasContent, putFile, removeDropIn } from './put-file';
 
 const serviceOf = (resource: string): string => backupTimer(resource).replace(/timer$/, 'service');
 const folderFile = (resource: string): string => `/etc/systemd/system/${serviceOf(resource)}.d/folder.conf`;
@@ -23,9 +22,7 @@ export function disableBackupTimer(resource: string): void {
     run('systemctl', 'disable', '--now', backupTimer(resource));
     run('systemctl', 'stop', serviceOf(resource));
   }
-  removeFiles(folderFile(resource));
-  const folder = path.dirname(folderFile(resource));
-  if (fs.existsSync(folder) && fs.readdirSync(folder).length === 0) fs.rmdirSync(folder);
+  removeDropIn(folderFile(resource));
 }
 
 /** Also without systemd: the user's own job is then expected to take them. */

@@ -114,3 +114,10 @@ export function removeFiles(...files: readonly string[]): void {
     }
   }
 }
+
+/** A file in the `.d` folder of a systemd unit, and that folder unless the administrator has files in it. */
+export function removeDropIn(file: string): void {
+  removeFiles(file);
+  const folder = path.dirname(file);
+  if (fs.existsSync(folder) && fs.readdirSync(folder).length === 0) fs.rmdirSync(folder);
+}

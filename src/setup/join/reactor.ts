@@ -5,13 +5,13 @@ import { besides, type Cluster } from '../cluster';
 import { saysTheSame } from '../manager-history';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
-import { mountUnit } from '../../health/systemd-names';
+import { mountUnit, servicesTarget } from '../../health/systemd-names';
 import { type Action, actionIf } from './action';
 import { companion } from './install-resource';
 import { type Joining } from './joining';
 import { keeping, lastApplied } from './kept-files';
 import { ask, isEnabled, run } from '../../command/programs';
-import { putFile } from './put-file';
+import { hasContent, putFile } from './put-file';
 
 const kept = ({ name }: Cluster, suffix: string): string => besides(installedFile(name), suffix);
 
@@ -22,6 +22,8 @@ function hasChanged(copy: string, wanted: string | Buffer): boolean {
 export const promoterFile = ({ name }: Cluster): string => `/etc/drbd-reactor.d/${name}.toml`;
 export const mountUnitFile = ({ mount = '' }: Cluster): string =>
   path.join('/etc/systemd/system', mountUnit(mount));
+export const watchFile = ({ name }: Cluster): string =>
+  `/etc/systemd/system/${servicesTarget(name)}.d/udrbd.conf`;
 
 /** Earlier versions do not know `adjust-resource-on-start`, and wait for ever for a disk that is a file. */
 export function checkReactorVersion(said = ''): void {
@@ -58,6 +60,23 @@ function mountUnitActions(joining: Joining): Action[] {
   ];
 }
 
+/**
+ * drbd-reactor does not notice that a service has ended, and keeps its node Primary. Its own `target-as = "BindsTo"` would
+ * also stop everything when a service is added.
+ */
+function watchActions({ cluster }: Joining): Action[] {
+  const units = [...(cluster.mount === undefined ? [] : [mountUnit(cluster.mount)]), ...cluster.services];
+  const text = `# Written by udrbd. If one of these units ends, the node is demoted, and drbd-reactor starts all anew.
+[Unit]
+StopPropagatedFrom=${units.join(' ')}
+`;
+  const file = watchFile(cluster);
+  return actionIf(!hasContent(file, text), `write ${file}`, () => {
+    putFile(file, text, 0o644);
+    run('systemctl', 'daemon-reload');
+  });
+}
+
 export function planReactor(joining: Joining): Action[] {
   const { cluster, me, leader } = joining;
   const [file, keptPromoter] = [promoterFile(cluster), kept(cluster, '.toml')];
@@ -65,6 +84,7 @@ export function planReactor(joining: Joining): Action[] {
   const promoter = companion(joining, '.toml', keptPromoter);
   return [
     ...mountUnitActions(joining),
+    ...watchActions(joining),
     ...actionIf(
       fs.existsSync(file) && hasChanged(keptPromoter, promoter),
       `replace ${file}, and reload drbd-reactor`,

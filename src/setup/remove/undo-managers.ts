@@ -17,8 +17,8 @@ import {
 } from '../join/pacemaker';
 import { crmStatements } from '../join/pacemaker-resources';
 import { ask, run } from '../../command/programs';
-import { removeFiles } from '../join/put-file';
-import { mountUnitFile, promoterFile } from '../join/reactor';
+import { removeDropIn, removeFiles } from '../join/put-file';
+import { mountUnitFile, promoterFile, watchFile } from '../join/reactor';
 import { installedFile } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
 import { servicesTarget } from '../../health/systemd-names';
@@ -32,6 +32,7 @@ export function stopPromoter(cluster: Cluster): void {
   removeFiles(promoterFile(cluster));
   run('systemctl', 'try-reload-or-restart', 'drbd-reactor');
   run('systemctl', 'stop', servicesTarget(cluster.name));
+  removeDropIn(watchFile(cluster));
   if (cluster.mount !== undefined) removeFiles(mountUnitFile(cluster));
   run('systemctl', 'daemon-reload');
 }
