@@ -11,17 +11,19 @@ import { DeviceFlag } from '../metadata/superblock-flags';
 import { readRows } from './bitmap-rows';
 import { closeMetaData, openMetaData, uuidText, type MetaData } from './open-meta-data';
 import { readLog } from './read-activity-log';
-import { type ByteRange, thinMappings } from './thin-mappings';
+import { StrayData } from './stray-data';
+import { type ByteRange, dataDeviceOf, thinMappings } from './thin-mappings';
 import { bytesOut, refuse, type Tool } from './tool';
 
 /** The exit status that tells the caller to back up everything. */
 const NO_TRACKING = 50;
 const [DIRTY, ZERO] = [1, 2];
 
-/** A block was written if all of `slots` have its bit, or if it is in one of `ranges`. */
+/** A block was written if all of `slots` have its bit, if it is in one of `ranges`, or if `stray` finds data in it. */
 interface Written {
   readonly slots: readonly number[] | 'none';
   readonly ranges: readonly ByteRange[];
+  readonly stray?: StrayData | undefined;
 }
 
 export function cbtDump(tool: Tool): number {
@@ -36,7 +38,12 @@ export function cbtDump(tool: Tool): number {
   const bookmark = wantsChanges ? trustedBookmark(md.record) : undefined;
   const written = findWritten(tool, md);
   const printer = new ExtentPrinter(tool, md.record, bookmark);
-  scan(md, bookmark?.bitmapIndex, written, printer);
+  const { bmBytesPerBit, effectiveSize } = md.record;
+  using stray =
+    written.slots === 'none'
+      ? undefined
+      : StrayData.of(dataDeviceOf(tool), bmBytesPerBit, effectiveSize * 512);
+  scan(md, bookmark?.bitmapIndex, { ...written, stray }, printer);
   closeMetaData(tool, md);
   return 0;
 }
@@ -110,7 +117,7 @@ function rangesAsWords(ranges: readonly ByteRange[], bytesPerBit: number): (row:
 function scan(
   md: MetaData,
   tracked: number | undefined,
-  { slots, ranges }: Written,
+  { slots, ranges, stray }: Written,
   printer: ExtentPrinter,
 ): void {
   const { effectiveSize, bmBytesPerBit, bmMaxPeers } = md.record;
@@ -124,7 +131,9 @@ function scan(
     ) {
       let written = slots === 'none' ? 0 : ~0;
       if (slots !== 'none') for (const slot of slots) written &= words[at + slot] ?? 0;
-      printer.word(row, tracked === undefined ? 0 : (words[at + tracked] ?? 0), ~(written | inRanges(row)));
+      written |= inRanges(row);
+      if (stray !== undefined && written !== ~0) written |= stray.wordOf(row);
+      printer.word(row, tracked === undefined ? 0 : (words[at + tracked] ?? 0), ~written);
     }
     if (printer.isFull) break;
   }

@@ -15,8 +15,13 @@ export interface ByteRange {
 /** Its message says why the mappings are not known. */
 class NoMappings extends Error {}
 
+/** Undefined: the meta-data are external, and no --data-device was given. */
+export const dataDeviceOf = ({ options, index, deviceName }: Tool): string | undefined =>
+  options.dataDevice ?? (index === INDEX_INTERNAL ? deviceName : undefined);
+
 /** Ascending. Undefined: the data are not on a thin volume, or its pool could not be asked. */
-export function thinMappings({ options, index, deviceName, io }: Tool): readonly ByteRange[] | undefined {
+export function thinMappings(tool: Tool): readonly ByteRange[] | undefined {
+  const { options, io } = tool;
   const { dataDevice, thinDump } = options;
   const mustWork = <Result>(name: string, work: () => Result): Result => {
     try {
@@ -30,7 +35,7 @@ export function thinMappings({ options, index, deviceName, io }: Tool): readonly
   };
   if (dataDevice !== undefined) mustWork(`--data-device ${dataDevice}`, () => fs.accessSync(dataDevice));
   if (thinDump !== undefined) return mustWork(thinDump, () => readAndClose(fs.openSync(thinDump, 'r')));
-  const device = dataDevice ?? (index === INDEX_INTERNAL ? deviceName : undefined);
+  const device = dataDeviceOf(tool);
   const status = device === undefined ? undefined : fs.statSync(device, { throwIfNoEntry: false });
   if (status?.isBlockDevice() !== true) return undefined;
   try {

@@ -1,10 +1,12 @@
 /** Calls on opened files and block devices that wait for the disk: for the tools, never for the daemon. */
+import os from 'node:os';
 import { cFunction } from './libc';
 import { blockIoctl, withLargeOffsets } from './processor';
 
 /** FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE */
 const PUNCH_HOLE = 3;
 const POSIX_FADV_DONTNEED = 4;
+const SEEK_DATA = 3;
 
 const ioctl = cFunction<[number, number, BigUint64Array]>('int ioctl(int, unsigned long, void *)');
 const fallocate = cFunction<[number, number, number, number]>(
@@ -13,6 +15,15 @@ const fallocate = cFunction<[number, number, number, number]>(
 const fadvise = cFunction<[number, number, number, number]>(
   () => `int ${withLargeOffsets('posix_fadvise')}(int, int64_t, int64_t, int)`,
 );
+const lseek = cFunction<[number, number, number]>(
+  () => `int64_t ${withLargeOffsets('lseek')}(int, int64_t, int)`,
+);
+
+/** Where the hole at `offset` ends: `offset` if there is none or that is unknown, Infinity if no data follow. */
+export function nextDataNow(fd: number, offset: number): number {
+  const found = lseek(fd, offset, SEEK_DATA);
+  return found === -os.constants.errno.ENXIO ? Infinity : Math.max(found, offset);
+}
 
 /** False if the block device refuses. */
 export const zeroBlocksNow = (fd: number, offset: number, length: number): boolean =>

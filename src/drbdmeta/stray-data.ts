@@ -1,0 +1,49 @@
+/**
+ * The day0 bitmap knows only the writes that went through DRBD. A backing file can also hold data from before create-md, or
+ * from a write while it was detached, and a backup that took those for zeros would lose them.
+ */
+import fs from 'node:fs';
+import { nextDataNow } from '../system/file-calls-now';
+
+const BLOCKS_IN_ROW = 32;
+
+export class StrayData implements Disposable {
+  private readonly row: Buffer;
+  private readonly zeros: Buffer;
+  /** The file has only a hole from the last row that was asked for up to here. */
+  private holeEnd = 0;
+
+  private constructor(
+    private readonly fd: number,
+    private readonly blockBytes: number,
+    private readonly volumeBytes: number,
+  ) {
+    this.row = Buffer.alloc(BLOCKS_IN_ROW * blockBytes);
+    this.zeros = Buffer.alloc(blockBytes);
+  }
+
+  /** Undefined for a block device: it has no holes, and what it held before is mostly another volume's. */
+  static of(file: string | undefined, blockBytes: number, volumeBytes: number): StrayData | undefined {
+    if (file === undefined || fs.statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
+      return undefined;
+    return new StrayData(fs.openSync(file, 'r'), blockBytes, volumeBytes);
+  }
+
+  /** The bits of those of a row's 32 blocks that are not all zeros. Rows are asked for in ascending order. */
+  wordOf(index: number): number {
+    const { row, blockBytes } = this;
+    const start = index * row.length;
+    const end = Math.min(start + row.length, this.volumeBytes);
+    if (this.holeEnd < start) this.holeEnd = nextDataNow(this.fd, start);
+    if (this.holeEnd >= end) return 0;
+    row.fill(0, fs.readSync(this.fd, row, 0, end - start, start));
+    let word = 0;
+    for (let bit = 0; bit < BLOCKS_IN_ROW; bit++)
+      if (this.zeros.compare(row, bit * blockBytes, (bit + 1) * blockBytes) !== 0) word |= 1 << bit;
+    return word;
+  }
+
+  [Symbol.dispose](): void {
+    fs.closeSync(this.fd);
+  }
+}
