@@ -42,6 +42,7 @@ describe('plan', () => {
   test.each([
     'connect --discard-my-data r0',
     '-- --discard-my-data connect r0:beta',
+    'attach --discard-my-data r0',
     'invalidate r0',
     'invalidate-remote r0:beta',
     'create-md r0',

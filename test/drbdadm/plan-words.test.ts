@@ -115,6 +115,16 @@ test('another transport: only what differs is told of the new connection', async
 `);
 });
 
+test('a change of tls is announced as refused, unless the connection is StandAlone', async () => {
+  const encrypted = config.replace('ping-int 5;', 'ping-int 5; tls yes; shared-secret "x";');
+  const { stdout } = await plan(encrypted, running());
+  expect(stdout).toContain('  ~ shared-secret none -> (secret)\n');
+  expect(stdout).toContain("  ! this will be refused: tls changes only after 'drbdadm disconnect'\n");
+  const alone = await plan(encrypted, running().replaceAll(/Connect(ed|ing)/g, 'StandAlone'));
+  expect(alone.stdout).toContain('~ tls no -> yes');
+  expect(alone.stdout).not.toContain('refused');
+});
+
 test('a resource that does not run yet, and its secret stays one', async () => {
   const secret = config.replace('ping-int 5;', 'ping-int 5; shared-secret "do not tell";');
   const { stdout } = await plan(secret, '');

@@ -8,6 +8,7 @@ import {
 } from '../../config/model';
 import { findOption, type OptionContext } from '../../options/catalogue';
 import { defaultText } from '../../options/value';
+import { isStandAlone } from '../adjust/adjust-connections';
 import { differingOptions } from '../adjust/compare-options';
 import { type BackEndCall } from '../planning/plan';
 
@@ -43,7 +44,8 @@ function optionLines(
     .map(({ name, running: before, configured }) => {
       const spec = findOption(context, name);
       const fallback = (spec === undefined ? undefined : defaultText(spec)) || 'none';
-      const shown = (value = fallback): string => (name === 'shared-secret' ? '(secret)' : value);
+      const shown = (value?: string): string =>
+        name === 'shared-secret' && value ? '(secret)' : (value ?? fallback);
       return running === undefined
         ? `+ ${name} ${shown(configured)}`
         : `~ ${name} ${shown(before)} -> ${shown(configured)}`;
@@ -175,6 +177,16 @@ function volumeLines(
   }
 }
 
+function netOptionLines(words: readonly string[], running: Connection | undefined): readonly string[] {
+  const setWithConnection = ['transport', 'load-balance-paths'];
+  const lines = optionLines('show_net_options', running?.netOptions ?? [], words, setWithConnection);
+  const isRefused =
+    running !== undefined && !isStandAlone(running) && lines.some((line) => line.startsWith('~ tls '));
+  return isRefused
+    ? [...lines, "! this will be refused: tls changes only after 'drbdadm disconnect'"]
+    : lines;
+}
+
 function connectionLines(
   command: string,
   words: readonly string[],
@@ -189,11 +201,7 @@ function connectionLines(
     case 'del-peer':
       return ['- remove the connection'];
     case 'net-options':
-      // These two are set with the connection.
-      return optionLines('show_net_options', running?.netOptions ?? [], words, [
-        'transport',
-        'load-balance-paths',
-      ]);
+      return netOptionLines(words, running);
     case 'peer-device-options': {
       const device = running?.peerDevices.find(({ vnr }) => String(vnr) === words[3]);
       return optionLines(

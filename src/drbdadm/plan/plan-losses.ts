@@ -28,6 +28,12 @@ const rules: readonly Rule[] = [
     option: 'discard-my-data',
     what: 'all changes on this host that the peer lacks are discarded, also if its data are older',
   },
+  {
+    tool: 'drbdsetup',
+    command: 'attach',
+    option: 'discard-my-data',
+    what: 'in a split brain with a connected peer, all changes on this disk that the peer lacks are discarded',
+  },
   { tool: 'drbdsetup', command: 'invalidate', what: OWN_DISK },
   {
     tool: 'drbdsetup',
