@@ -17,7 +17,7 @@ import { drbdadm, inTurn } from './commands';
 import { bytesText } from './disk-space';
 import { divergedPeers } from './diverged-data';
 import { goodPeers } from './hanging-io';
-import { changed, happened, isLater, lastLine, lastRequest, type Wanted } from './history';
+import { changed, happened, isLater, lastLine, lastRequest, sinceDown, type Wanted } from './history';
 import { connectStep } from './not-connected';
 import { attachRemedy, deviceRefusalWords, diskRemedy } from './refusal-words';
 import { deviceRefusal } from './refusals';
@@ -86,9 +86,9 @@ function fullDisk(
 }
 
 /** The reply to the last `attach` does not tell this, only the log does. */
-function wasUnrelated({ events }: Case, volume: number): boolean {
+function attachFound({ events }: Case, volume: number, what: 'unrelated-data' | 'split-brain'): boolean {
   const last = (wanted: Wanted): ReturnType<typeof lastLine> => lastLine(events, wanted, { volume });
-  const line = last(happened('unrelated-data'));
+  const line = last(happened(what));
   return (
     isLater(events, line, last(changed('disk', { to: ['Attaching'] }))) &&
     isLater(events, last(changed('disk', { from: 'Negotiating' })), line)
@@ -120,7 +120,7 @@ function withoutMetaData(subject: Case, device: DeviceSnapshot): Omit<Finding, '
 }
 
 function diskless(subject: Case, device: DeviceSnapshot): Finding {
-  const { events, configured, resource } = subject;
+  const { events, configured } = subject;
   const { volume } = device;
   const of = ofVolume(subject, volume);
   const refusal = deviceRefusal(subject, volume);
@@ -171,34 +171,56 @@ function diskless(subject: Case, device: DeviceSnapshot): Finding {
         ...replaceSteps(subject, device),
       ],
     };
-  if (refusal?.kind === 'attach-refused' && wasUnrelated(subject, volume))
+  if (refusal?.kind === 'attach-refused')
+    return { ...common, id: 'not-attached', ...attachRefused(subject, device, refusal, attach) };
+  return { ...common, ...detached(subject, volume, attach) };
+}
+
+function attachRefused(
+  subject: Case,
+  device: DeviceSnapshot,
+  refusal: Extract<DeviceRefusal, { kind: 'attach-refused' }>,
+  attach: Step,
+): Pick<Finding, 'title' | 'meaning' | 'steps'> {
+  const { volume } = device;
+  const of = ofVolume(subject, volume);
+  if (attachFound(subject, volume, 'unrelated-data'))
     return {
-      ...common,
-      id: 'not-attached',
       title: `disk has unrelated data${of}`,
       meaning: `The disk${of} could not be attached: its UUIDs have no common history with those of the peers. It may be the disk of another resource.`,
       steps: [{ ...attach, first: 'correct the disk in the configuration' }, askCluster(subject)],
     };
-  if (refusal?.kind === 'attach-refused') {
-    const remedy = attachRemedy(refusal, subject.host);
-    const needsDemotion = refusal.code === ErrorCode.DataNotCurrent && resource.info.role === Role.Primary;
+  if (attachFound(subject, volume, 'split-brain'))
     return {
-      ...common,
-      id: 'not-attached',
-      title: `disk not attached${of}`,
-      meaning: deviceRefusalWords(refusal),
-      steps: needsDemotion
-        ? [...connectSteps(subject), askCluster(subject)]
-        : [
-            {
-              ...attach,
-              ...(remedy && { first: remedy }),
-              effect: `once the cause is fixed: ${attach.effect}`,
-            },
-          ],
+      title: `disk is in a split brain${of}`,
+      meaning: `The disk${of} could not be attached: it and a peer's disk were both written to while they were apart.`,
+      steps: [
+        {
+          first:
+            "decide that the peer's data are to be kept, and copy the backing disk if you may need its changes",
+          command: drbdadm('attach', '--discard-my-data', volumeName(subject, device)),
+          effect: 'attaches the disk, and resyncs it from the peer',
+          loses: 'the writes that only this disk has',
+        },
+        askCluster(subject),
+      ],
     };
-  }
-  return { ...common, ...detached(subject, volume, attach) };
+  const remedy = attachRemedy(refusal, subject.host);
+  const needsDemotion =
+    refusal.code === ErrorCode.DataNotCurrent && subject.resource.info.role === Role.Primary;
+  return {
+    title: `disk not attached${of}`,
+    meaning: deviceRefusalWords(refusal),
+    steps: needsDemotion
+      ? [...connectSteps(subject), askCluster(subject)]
+      : [
+          {
+            ...attach,
+            ...(remedy && { first: remedy }),
+            effect: `once the cause is fixed: ${attach.effect}`,
+          },
+        ],
+  };
 }
 
 function detached(subject: Case, volume: number, attach: Step): Finding {
@@ -213,7 +235,7 @@ function detached(subject: Case, volume: number, attach: Step): Finding {
   return {
     ...common,
     meaning:
-      lastRequest(subject.events, ['detach'], true) === undefined
+      lastRequest(sinceDown(subject.events), ['detach'], true) === undefined
         ? `No disk is attached here${of}. If 'attach' fails, it names the cause.`
         : `'detach' was run on this host${of}.`,
     steps: [attach],

@@ -157,6 +157,35 @@ test.each([
   ]);
 });
 
+test('a disk that cannot be attached for a split brain is named, with the command that discards it', () => {
+  const cluster = clusterOf(2);
+  const [alpha, beta] = [cluster.node('alpha'), cluster.node('beta')];
+  cluster.link(alpha, beta, 'blackhole');
+  cluster.world.run(SETTLE);
+  must(cluster, beta, 'drbdadm primary r0');
+  cluster.write();
+  for (const node of cluster.nodes) node.stopPrograms();
+  must(cluster, alpha, 'drbdadm secondary r0');
+  must(cluster, beta, 'drbdadm down r0');
+  cluster.link(alpha, beta, 'heal');
+  for (const request of beta.forAllVolumes([...beta.configuration(), ...beta.newPeer(alpha)]))
+    beta.request(request);
+  must(cluster, beta, 'drbdadm connect r0');
+  cluster.world.run(SETTLE);
+  expect(cluster.type(beta, 'drbdadm attach r0')).not.toBe(0);
+  expect(said(beta.state)).toMatch(/disk is in a split brain.*drbdadm attach --discard-my-data r0/s);
+});
+
+test('a detach from before the resource was down is not named as the cause of a missing disk', () => {
+  const cluster = clusterOf(2);
+  const beta = cluster.node('beta');
+  must(cluster, beta, 'drbdadm detach r0');
+  expect(said(beta.state)).toContain("'detach' was run");
+  must(cluster, beta, 'drbdadm down r0');
+  for (const request of beta.forAllVolumes(beta.configuration())) beta.request(request);
+  expect(said(beta.state)).toContain('No disk is attached here');
+});
+
 test.each([
   ['before-resync-target', 'beta'],
   ['before-resync-source', 'alpha'],
