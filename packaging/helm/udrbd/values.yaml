@@ -12,7 +12,7 @@ tolerations:
 # On the node: where releases are kept. It must be writable, and allow programs.
 directory: /opt/udrbd
 
-# The daemon's variables (docs/settings.md). A running daemon keeps those that it was started with.
+# The daemon's variables (docs/settings.md). A change applies from a node's next boot.
 settings: {}
 
 # Each volume's disks are compared this often, at night, and repaired where a majority decides (docs/scrub.md). 0: never.
