@@ -46,7 +46,7 @@ test('nothing changes before all nodes are ready and the user agrees; a cut run 
 }, 240_000);
 
 test('grown disks are equal, also after a run that was cut short, and no disk is Inconsistent meanwhile', async () => {
-  await machines.init('abc', '--size=16M');
+  await machines.init('abc', '--size=16M', '--thin');
   await udrbd('apply --yes r0.res');
   await machines.must('a', 'drbdadm', 'primary', 'r0');
   const write = [

@@ -18,7 +18,11 @@ const DROPPED = /^--(unplug-watermark|max-bio-bvecs|use-bmbv)=/;
 
 /** Options, addresses and the words of attach, wherever they stand in the commands of a dry run. */
 function settingsOf(commands: string): readonly string[] {
-  const found = commands.match(/(?<= )(--[a-z]\S*|(ipv4|ipv6|sdp|ssocks):\S+|attach \d+ \S+ \S+ \S+)/g) ?? [];
+  // DRBD 8.4 has no node ids.
+  const found =
+    commands
+      .replace(/ --node-id=\d+(?= repair-md)/g, '')
+      .match(/(?<= )(--[a-z]\S*|(ipv4|ipv6|sdp|ssocks):\S+|attach \d+ \S+ \S+ \S+)/g) ?? [];
   const settings = found.map((one) => one.toLowerCase()).filter((one) => !DROPPED.test(one));
   return [...new Set(settings)].sort();
 }
