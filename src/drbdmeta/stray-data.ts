@@ -4,6 +4,7 @@
  */
 import fs from 'node:fs';
 import { nextDataNow } from '../system/file-calls-now';
+import { refuse } from './tool';
 
 const BLOCKS_IN_ROW = 32;
 
@@ -26,6 +27,11 @@ export class StrayData implements Disposable {
   static of(file: string | undefined, blockBytes: number, volumeBytes: number): StrayData | undefined {
     if (file === undefined || fs.statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
       return undefined;
+    if (fs.statSync(file).size < volumeBytes)
+      refuse(
+        20,
+        `${file} is smaller than the volume (${volumeBytes} bytes). Name a complete snapshot of the data disk.\n`,
+      );
     return new StrayData(fs.openSync(file, 'r'), blockBytes, volumeBytes);
   }
 

@@ -32,3 +32,16 @@ test.each([
     ].map(([start, length]) => ({ start, length, zero: false })),
   );
 });
+
+test('a copy of the data disk that was cut short is refused', async () => {
+  const run = (...words: readonly string[]) =>
+    runHere(scratch, ['--force', '-', 'v09', 'meta.img', 'flex-external', ...words]);
+  scratch.blank('meta.img', 16 << 20);
+  scratch.blank('short.img', 1 << 20);
+  await run('create-md', '1', '--effective-size=8M');
+  expect(await run('cbt-dump', '--mode=zero', '--data-device=short.img')).toMatchObject({
+    status: 20,
+    stdout: '',
+    stderr: expect.stringContaining('short.img is smaller than the volume'),
+  });
+});
