@@ -33,6 +33,13 @@ if (missing !== undefined) process.stderr.write(`SKIPPED: drbd-reactor: ${missin
         await site.refusal('n3', "sed 's,mount /srv,mount /mnt,' r0.res >x.res; udrbd apply x.res"),
       ).toContain('the mount cannot be changed');
 
+      // As on a node that 0.2 has set up.
+      const dropIn = '/etc/systemd/system/drbd-services@r0.target.d';
+      await site.type(first, `rm -r ${dropIn}; systemctl daemon-reload; udrbd apply r0; mountpoint /srv`);
+      expect(await site.type(first, 'systemctl show -P StopPropagatedFrom drbd-services@r0.target')).toBe(
+        'srv.mount\n',
+      );
+
       await site.powerOff(first);
       await site.becomes(second, 'grep flushed /srv/file');
       await site.hosts.wipe(first);
