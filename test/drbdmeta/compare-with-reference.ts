@@ -263,7 +263,13 @@ async function dumpAndRestore(
   await pair.both(['dump-md']);
   const broken = breakText(random, dump.stdout);
   fs.writeFileSync(scratch.file('broken.txt'), broken, 'latin1');
-  await pair.both(['verify-dump', 'broken.txt']);
+  const slots = [...broken.matchAll(/\sbitmap-index\s+(\d+);/g)].map(([, slot]) => Number(slot));
+  if (slots.every((slot) => slot < geometry.maxPeers))
+    return void (await pair.both(['verify-dump', 'broken.txt']));
+  // The reference accepts a peer with a bitmap slot that does not exist. 9.36.2 refuses it in these words.
+  const argv = ['--force', '-', geometry.format, 'ours.img', geometry.indexWord, 'verify-dump', 'broken.txt'];
+  const refusal = { status: 10, stderr: expect.stringMatching(/owns bitmap slot \d+, but there are only/) };
+  expect(await runHere(scratch, argv)).toMatchObject(refusal);
 }
 
 function breakText(random: Random, text: string): string {
