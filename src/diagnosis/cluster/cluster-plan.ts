@@ -11,11 +11,18 @@ import { caseOf, type HostState, isStandby, type SilentHost } from '../host-stat
 import { nextStartFindings } from '../next-start';
 import { applyStep } from '../not-connected';
 import { candidates, chooseKeeper } from './choose-keeper';
-import { areConnected, ClusterView, connectionTo, type PlanStep } from './cluster-view';
+import { areConnected, ClusterView, connectionTo, type PlanStep, refusesAsOlder } from './cluster-view';
 import { bringUpApart, endDivergence, losersTo, testHandshakes } from './end-divergence';
 import { hangingSteps } from './hanging-steps';
 import { closeReaders, harmlessSteps, networkRemedy } from './harmless-steps';
-import { acceptOlderData, hasUpToDateDisks, initializeDisks, isCopying, lastResorts } from './last-resorts';
+import {
+  acceptOlderData,
+  hasUpToDateDisks,
+  initializeDisks,
+  isCopying,
+  lastResorts,
+  outliveReplacedDisks,
+} from './last-resorts';
 import { restartSteps } from '../engine-defect';
 import { afterBadBlocks, unblockResync } from './after-bad-blocks';
 import { afterShrink } from './after-shrink';
@@ -100,9 +107,9 @@ function divergencePlan(view: ClusterView, isComplete: boolean, keep: HostState 
   return { notes: [...split, chosen], steps: [...readers, ...endDivergence(view, keeper)] };
 }
 
-/** Both try, neither has refused: the network. */
-function networkSteps(view: ClusterView): readonly PlanStep[] {
-  return view.pairs.flatMap(([one, other]) => {
+/** Both keep trying to connect: the network. */
+function networkSteps(view: ClusterView, pairs: ClusterView['pairs']): readonly PlanStep[] {
+  return pairs.flatMap(([one, other]) => {
     const connection = connectionTo(one, other);
     if (connection === undefined || areConnected(one, other)) return [];
     if (connectionTo(other, one)?.info.connection === ConnectionState.StandAlone) return [];
@@ -115,6 +122,19 @@ function networkSteps(view: ClusterView): readonly PlanStep[] {
       },
     ];
   });
+}
+
+/** A refusal as older may end when the other links work, or when the next attempt finds a resync done. */
+function joinHosts(view: ClusterView): readonly PlanStep[] {
+  const unrefused = view.pairs.filter(
+    ([one, other]) => !refusesAsOlder(one, other) && !refusesAsOlder(other, one),
+  );
+  const remedies = [
+    networkSteps(view, unrefused),
+    outliveReplacedDisks(view),
+    networkSteps(view, view.pairs),
+  ];
+  return remedies.find((steps) => steps.length > 0) ?? [];
 }
 
 function firstSource(view: ClusterView): ClusterPlan {
@@ -152,8 +172,8 @@ function remedy(view: ClusterView, isComplete: boolean, wishes: Wishes): Cluster
   if (blank.length > 0) return only(blank);
   const older = acceptOlderData(view, wishes.gone);
   if (older.length > 0) return only(older);
-  const network = networkSteps(view);
-  if (network.length > 0) return only(network);
+  const apart = joinHosts(view);
+  if (apart.length > 0) return only(apart);
   // Writes that wait for a lost host to be fenced hold up a resync of their blocks.
   const awaitsFencing =
     wishes.gone.length > 0 && view.hosts.some(({ resource }) => resource?.info.suspFencing);

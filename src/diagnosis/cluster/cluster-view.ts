@@ -54,6 +54,10 @@ export const detachedVolumes = (state: HostState): readonly number[] =>
 export const wasRestored = (host: HostState, witness: HostState): boolean =>
   refusalBetween(host, witness)?.kind === 'disk-set-back';
 
+/** `voter` knows of newer data than that host has. */
+export const refusesAsOlder = (voter: HostState, host: HostState): boolean =>
+  refusalBetween(voter, host)?.kind === 'behind-lost-primary';
+
 export class ClusterView {
   readonly volumes: readonly number[];
 

@@ -15,7 +15,7 @@ import {
   isPrimary,
   isSuspended,
   type PlanStep,
-  refusalBetween,
+  refusesAsOlder,
   wasRestored,
 } from './cluster-view';
 import { blankVolumes, demote } from './harmless-steps';
@@ -63,7 +63,9 @@ function force(view: ClusterView, source: HostState, gone: readonly string[]): r
   const others = view
     .others(source)
     .filter((host) => view.volumes.some((volume) => diskOf(host, volume) !== DiskState.Diskless));
-  const names = listed([...others.map(({ host }) => host), ...gone]);
+  const diskName = (host: HostState): string =>
+    view.hasData(host) ? host.host : `the former disk of ${host.host}`;
+  const names = listed([...others.map(diskName), ...gone]);
   return [
     ...view.hosts.flatMap((host) => demote(host, 'it has no usable data')),
     {
@@ -79,15 +81,26 @@ function force(view: ClusterView, source: HostState, gone: readonly string[]): r
   ];
 }
 
+const isRefusedAsOlder = (view: ClusterView, host: HostState): boolean =>
+  view.others(host).some((other) => refusesAsOlder(other, host));
+
 /** A sync target refuses a disk that its Primary had left behind, and that Primary is gone for good. */
 export function acceptOlderData(view: ClusterView, gone: readonly string[]): readonly PlanStep[] {
-  const older = view.hosts.find((host) =>
-    view.others(host).some((target) => refusalBetween(target, host)?.kind === 'behind-lost-primary'),
-  );
+  const older = view.hosts.find((host) => isRefusedAsOlder(view, host));
   if (gone.length === 0) return [];
   if (older !== undefined) return force(view, older, gone);
   const isSetBack = view.hosts.some((host) => view.others(host).some((peer) => wasRestored(host, peer)));
   return isSetBack ? view.hosts.flatMap((host) => forgetHosts(view, host, gone)) : [];
+}
+
+/** Every host is there, and the best disk among them is refused: the newest data were on a disk that has been replaced. */
+export function outliveReplacedDisks(view: ClusterView): readonly PlanStep[] {
+  const best = bestCopy(view);
+  // A host with quorum is accepted at the next attempt.
+  const hasQuorum = ({ resource }: HostState): boolean =>
+    resource?.devices.every(({ info }) => info.hasQuorum && info.disk === DiskState.UpToDate) === true;
+  const isStuck = best !== undefined && isRefusedAsOlder(view, best) && !view.hosts.some(hasQuorum);
+  return isStuck ? force(view, best, []) : [];
 }
 
 /** A disk that was restored from a snapshot is accepted when no other disk is left to wait for. */
