@@ -24,7 +24,7 @@ export function whatIsMissingForHosts(): string | undefined {
   return whatIsMissing() ?? (absent === undefined ? undefined : `${absent} is not installed`);
 }
 
-/** A root with these packages that is there already: nothing is fetched. */
+/** A root with the packages that `install` is asked for. Tests change their root, so each gets a copy. */
 const { UDRBD_DEBIAN: ready } = process.env;
 
 export interface Answer {
@@ -34,7 +34,7 @@ export interface Answer {
 
 export class DebianHosts {
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-clients-'));
-  readonly root = ready ?? path.join(this.folder, 'debian');
+  readonly root = path.join(this.folder, 'debian');
   readonly base = path.join(this.folder, path.basename(this.folder));
   private opened: Promise<unknown> | undefined;
 
@@ -45,14 +45,17 @@ export class DebianHosts {
 
   /** Debian with its packages and `more` of them, and ours as /udrbd.deb. */
   install(more: string): Promise<void> {
-    return this.installOnly('trixie', `${packages} ${more}`);
+    if (ready === undefined) return this.installOnly('trixie', `${packages} ${more}`);
+    return this.addPackage(execute('cp', ['-aT', ready, this.root]));
   }
-  async installOnly(release: string, wanted: string): Promise<void> {
-    const [made] = await Promise.all([this.makePackage(), this.installDebian(release, wanted)]);
+  installOnly(release: string, wanted: string): Promise<void> {
+    return this.addPackage(this.installDebian(release, wanted));
+  }
+  private async addPackage(rootIsMade: Promise<unknown>): Promise<void> {
+    const [made] = await Promise.all([this.makePackage(), rootIsMade]);
     fs.copyFileSync(made, path.join(this.root, 'udrbd.deb'));
   }
   private async installDebian(release: string, wanted: string): Promise<void> {
-    if (ready !== undefined) return;
     const options = ['--variant=essential', `--include=${wanted}`, '--aptopt=Acquire::Retries "5"'];
     await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', release, this.root], {
       maxBuffer: 1 << 26,
