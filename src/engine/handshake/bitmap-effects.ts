@@ -14,6 +14,7 @@ import {
 } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
+import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { slotsWithSameUuid } from '../uuid/slots-with-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { isResync, type Strategy } from './strategy';
@@ -40,21 +41,27 @@ export function prepareBitmap(peerDevice: PeerDevice, strategy: Strategy, curren
 }
 
 /**
- * All new thin disks have the UUID of day 0. So our bitmap UUID can match although bits were cleared for the peer's former disk. The
- * former disk has had the basis of our bitmap, or has bits of its own from an interrupted resync. Returns whether any bit was added.
+ * All new thin disks have the UUID of day 0. So our bitmap UUID can match although bits were cleared for the peer's former disk, which
+ * keeps that UUID as long as no stable source has resynced it. Returns whether any bit was added.
  */
 function addBitsSinceDayZero(peerDevice: PeerDevice): boolean {
   const { device, uuids, bitmapSlot } = peerDevice;
-  const isBlank = uuids?.dirtyBits === 0 && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n;
-  if (!isBlank || !isDayZeroUuid(device, uuids.currentUuid)) return false;
-  if (!hasBasis(device, peerDevice.peerNodeId) || hasBeenThroughBasis(peerDevice, uuids)) return false;
+  // A disk whose resync was interrupted has bits of its own.
+  const mayBeBlank = uuids?.dirtyBits === 0 && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n;
+  if (!mayBeBlank || !isDayZeroUuid(device, uuids.currentUuid)) return false;
   const [before, unused] = [outOfSyncBits(peerDevice), unusedBitmapIndex(superblockOf(device))];
   if (unused >= 0) mergeSlot(device, unused, bitmapSlot);
-  else if (isPartialSlot(device, bitmapSlot)) setSlot(device, bitmapSlot);
+  else if (isPartialSlot(device, bitmapSlot) && !seemsFormerDisk(peerDevice, uuids))
+    setSlot(device, bitmapSlot);
   if (outOfSyncBits(peerDevice) === before) return false;
   logLine(peerDevice, 'info', 'The peer has a new disk: resyncing all that has changed since day 0');
   return true;
 }
+
+/** Without an unused slot, the UUID of day 0 is also that of a resource's first writes. A disk that has been a sync target has bitmap UUIDs. */
+const seemsFormerDisk = (peer: PeerDevice, uuids: PeerUuids): boolean =>
+  uuids.bitmapUuids.some((uuid) => readBitmapUuid(uuid) === 'behind') &&
+  (!hasBasis(peer.device, peer.peerNodeId) || hasBeenThroughBasis(peer, uuids));
 
 function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {
   const { device, bitmapSlot, peerNodeId } = peerDevice;

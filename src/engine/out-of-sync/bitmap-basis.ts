@@ -82,7 +82,8 @@ function hasGoneOn(device: Device, node: number, from: Basis, to: Basis): boolea
 function mayKeepItsUuid(device: Device, node: number): boolean {
   const peer = device.peerDeviceOf(node);
   if (peer !== undefined) {
-    if (peer.reportedDisk !== DiskState.UpToDate) return true;
+    // Its last report can be older than the handshake that has made it our sync target.
+    if (peer.reportedDisk !== DiskState.UpToDate || peer.now.repl === ReplicationState.WFBitMapS) return true;
     if (areCompared(device.now.disk, peer.now)) return false;
   }
   return isBehind(superblockOf(device), node) || hasNode(device.known.servedAsTarget, node);

@@ -49,6 +49,8 @@ export interface Layout {
   readonly spares?: readonly number[];
   /** As LINSTOR on thin pools: seven bitmap slots, and every new disk gets the UUID of day 0 by `set-gi`. */
   readonly isThin?: boolean;
+  /** Bitmap slots of each disk, if not one for each peer, or the seven of `isThin`. */
+  readonly slots?: number;
 }
 
 /** Bursts of requests, as in `load writers=4 flushes=0.1`. */

@@ -45,8 +45,8 @@ export class NodeDisk implements MetadataPlace {
   }
 
   private get maxPeers(): number {
-    const { isThin, nodes } = this.node.cluster.layout;
-    return isThin === true ? 7 : Math.max(1, nodes.length - 1);
+    const { isThin, nodes, slots } = this.node.cluster.layout;
+    return slots ?? (isThin === true ? 7 : Math.max(1, nodes.length - 1));
   }
 
   /** A new disk of so many bytes, after `create-md`. */

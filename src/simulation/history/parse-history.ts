@@ -91,7 +91,7 @@ function managedSetting(line: string): Partial<Layout> | undefined {
   if (line === 'no-take-over') return { awaitsPrimary: true };
   if (line === 'stamps') return { usesStamps: true };
   if (line === 'await-restarts') return { awaitsRestarts: true };
-  if (/^(luck|volumes) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
+  if (/^(luck|volumes|slots) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
   return name === 'load' ? { load: loadOf(words) } : undefined;
 }
 

@@ -234,3 +234,24 @@ test('a thin disk that is replaced during its resync gets all blocks, also from 
   ];
   expect(findingOn('tiebreaker-linstor', ...steps)).toBeUndefined();
 });
+
+describe.each([7, 3])(
+  'a thin disk is replaced after a resync from a Secondary, with %i bitmap slots',
+  (slots) => {
+    const resynced = `promise data; hosts 4; spares d; changes degraded; thin; slots ${slots}; write; unplug a d; unplug b d; join-disk d; apply a; apply b; apply c; maybe apply d`;
+
+    test('the new disk gets all that was written since day 0', () => {
+      expect(findingOn('three-disks', resynced, 'replace d; heal a d; write')).toBeUndefined();
+    });
+
+    test('it gets that from the Primary, if it loses the Secondary first', () => {
+      expect(
+        findingOn('three-disks', resynced, 'replace d, until change 5; isolate d; heal a d; write'),
+      ).toBeUndefined();
+    });
+  },
+);
+
+test('a former Primary that loses the new one just after their handshake is still resynced by bitmap', () => {
+  expect(findingOn('three-disks', 'power-off a; up a, until packet 7; unplug a b; heal a b')).toBeUndefined();
+});
