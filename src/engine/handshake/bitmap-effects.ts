@@ -20,7 +20,7 @@ import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { isResync, type Strategy } from './strategy';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isDayZeroUuid } from '../uuid/day-zero';
-import { hasBasis, hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
+import { areCompared, hasBasis, hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
 
 /** The current UUIDs that were compared. */
 interface CurrentUuids {
@@ -58,10 +58,13 @@ function addBitsSinceDayZero(peerDevice: PeerDevice): boolean {
   return true;
 }
 
-/** Without an unused slot, the UUID of day 0 is also that of a resource's first writes. A disk that has been a sync target has bitmap UUIDs. */
-const seemsFormerDisk = (peer: PeerDevice, uuids: PeerUuids): boolean =>
-  uuids.bitmapUuids.some((uuid) => readBitmapUuid(uuid) === 'behind') &&
-  (!hasBasis(peer.device, peer.peerNodeId) || hasBeenThroughBasis(peer, uuids));
+/** Without an unused slot, the UUID of day 0 is also that of a resource's first writes. A disk that was just attached has no bitmap UUIDs. */
+function seemsFormerDisk(peer: PeerDevice, uuids: PeerUuids): boolean {
+  const { device, now, peerNodeId } = peer;
+  const hasPast =
+    areCompared(device.now.disk, now) || uuids.bitmapUuids.some((uuid) => readBitmapUuid(uuid) === 'behind');
+  return hasPast && (!hasBasis(device, peerNodeId) || hasBeenThroughBasis(peer, uuids));
+}
 
 function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {
   const { device, bitmapSlot, peerNodeId } = peerDevice;

@@ -41,7 +41,7 @@ function setBasis(device: Device, node: number, basis: Basis | undefined): void 
 // --- the node's own reports
 
 /** The handshake has made the two bitmaps cover all differences, and neither disk can have been restored to older data since. */
-const areCompared = (disk: DiskState, { repl, pdsk }: PeerDevice['now']): boolean =>
+export const areCompared = (disk: DiskState, { repl, pdsk }: PeerDevice['now']): boolean =>
   repl >= ReplicationState.Established && isKnownDisk(disk) && isKnownDisk(pdsk);
 
 /** A kernel peer gets no basis: it sets all bits itself where the bitmap UUID does not match. */

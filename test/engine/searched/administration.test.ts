@@ -255,3 +255,7 @@ describe.each([7, 3])(
 test('a former Primary that loses the new one just after their handshake is still resynced by bitmap', () => {
   expect(findingOn('three-disks', 'power-off a; up a, until packet 7; unplug a b; heal a b')).toBeUndefined();
 });
+
+test('a repaired disk that loses the Primary during its resync is not taken for a new one', () => {
+  expect(findingOn('three-disks', 'fail b; mend b, until packet 17; power-off a')).toBeUndefined();
+});
