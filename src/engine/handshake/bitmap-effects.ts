@@ -58,13 +58,15 @@ function addBitsSinceDayZero(peerDevice: PeerDevice): boolean {
   return true;
 }
 
-/** Without an unused slot, the UUID of day 0 is also that of a resource's first writes. A disk that was just attached has no bitmap UUIDs. */
-function seemsFormerDisk(peer: PeerDevice, uuids: PeerUuids): boolean {
-  const { device, now, peerNodeId } = peer;
-  const hasPast =
-    areCompared(device.now.disk, now) || uuids.bitmapUuids.some((uuid) => readBitmapUuid(uuid) === 'behind');
-  return hasPast && (!hasBasis(device, peerNodeId) || hasBeenThroughBasis(peer, uuids));
-}
+/** Without an unused slot, the UUID of day 0 is also that of a resource's first writes, so a disk with a past may well have it. */
+const seemsFormerDisk = (peer: PeerDevice, uuids: PeerUuids): boolean =>
+  showsPast(peer, uuids) && (!hasBasis(peer.device, peer.peerNodeId) || hasBeenThroughBasis(peer, uuids));
+
+/** A disk that has just been created shows none of these. */
+const showsPast = ({ device, now }: PeerDevice, { flags, bitmapUuids }: PeerUuids): boolean =>
+  areCompared(device.now.disk, now) ||
+  (flags & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.MAY_LACK_WRITES)) !== 0n ||
+  bitmapUuids.some((uuid) => readBitmapUuid(uuid) === 'behind');
 
 function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {
   const { device, bitmapSlot, peerNodeId } = peerDevice;

@@ -252,9 +252,13 @@ describe.each([7, 3])(
   },
 );
 
-test('a former Primary that loses the new one just after their handshake is still resynced by bitmap', () => {
-  expect(findingOn('three-disks', 'power-off a; up a, until packet 7; unplug a b; heal a b')).toBeUndefined();
-});
+test.each([7, 19])(
+  'a former Primary that loses the new one at packet %i of its return is resynced by bitmap',
+  (packet) => {
+    const steps = `power-off a; up a, until packet ${packet}; unplug a b; heal a b`;
+    expect(findingOn('three-disks', steps)).toBeUndefined();
+  },
+);
 
 test('a repaired disk that loses the Primary during its resync is not taken for a new one', () => {
   expect(findingOn('three-disks', 'fail b; mend b, until packet 17; power-off a')).toBeUndefined();
