@@ -124,7 +124,7 @@ function networkSteps(view: ClusterView, pairs: ClusterView['pairs']): readonly 
   });
 }
 
-/** A refusal as older may end when the other links work, or when the next attempt finds a resync done. */
+/** A host that is refused for its older data may be accepted once the other links work, so these are repaired before anything is forced. */
 function joinHosts(view: ClusterView): readonly PlanStep[] {
   const unrefused = view.pairs.filter(
     ([one, other]) => !refusesAsOlder(one, other) && !refusesAsOlder(other, one),
