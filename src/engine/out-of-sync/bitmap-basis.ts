@@ -3,12 +3,12 @@
  * is expected to take a new UUID, or a third node believes so. The basis advances only on evidence: the node reports a UUID, or a block is
  * counted as being on its disk. A disk that has had the basis gets a resync by bitmap; any other was restored, and gets a full sync.
  */
-import { DiskState, ReplicationState } from '../../contract/states';
+import { DiskState, ReplicationState, Role } from '../../contract/states';
 import { type Basis, basisTag, isSameBasis } from '../../metadata/bitmap-basis';
 import { type Superblock09 } from '../../metadata/superblock-09';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isKnownDisk } from '../facts/data-trust';
-import { isOlder, type Lineage, relationTo } from '../model/lineage';
+import { isOlder, type Lineage, relationTo, sameUuid } from '../model/lineage';
 import { markDirty, slotOf, superblockOf, syncMetadata } from '../model/meta-data';
 import { type Device, type PeerDevice } from '../model/objects';
 import { type PeerUuids } from '../model/peer-uuids';
@@ -22,9 +22,26 @@ export function hasBeenThroughBasis({ device, peerNodeId }: PeerDevice, lineage:
   return typeof basis === 'bigint' && relationTo(lineage, basis) !== 'unknown';
 }
 
-/** Our current UUID; `pending` while our disk is not UpToDate. */
-export const presentBasis = ({ now, backing }: Device): Basis =>
-  now.disk === DiskState.UpToDate && backing !== undefined ? backing.superblock.currentUuid : 'pending';
+/** The UUID under which we get blocks: our current one, or `pending` if a peer may be sending us those of a later one. */
+export function presentBasis(device: Device): Basis {
+  const { now, backing } = device;
+  if (backing === undefined) return 'pending';
+  const { currentUuid } = backing.superblock;
+  const isCurrent =
+    now.disk === DiskState.UpToDate ||
+    (now.disk === DiskState.Outdated && allSendersHave(device, currentUuid));
+  return isCurrent ? currentUuid : 'pending';
+}
+
+function allSendersHave({ peerDevices }: Device, uuid: bigint): boolean {
+  const senders = peerDevices.filter(
+    ({ now, connection }) => now.pdsk === DiskState.UpToDate || connection.now.peerRole === Role.Primary,
+  );
+  return (
+    senders.length > 0 &&
+    senders.every((peer) => sameUuid(peer.session.primaryWorksOn || peer.peerUuid, uuid))
+  );
+}
 
 function setBasis(device: Device, node: number, basis: Basis | undefined): void {
   if (device.backing === undefined) return;

@@ -120,7 +120,7 @@ const isOnCurrent = (other: PeerDevice | undefined, source: PeerUuids): boolean 
 
 /**
  * `uuid` is an ancestor of the source's, but none of our bitmap UUIDs. A third node that still has it, or votes for it, would be refused.
- * A udrbd node that misses the end of this resync keeps it as the basis of its bitmap, and would give us a full sync.
+ * A udrbd node that misses the end of this resync, even its source, keeps it as the basis of its bitmap, and would give us a full sync.
  */
 function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const { device } = source;
@@ -131,9 +131,7 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   const namesIt = ({ peerNodeId }: PeerDevice): boolean =>
     sameUuid(slotOf(superblockOf(device), peerNodeId).bitmapUuid, uuid);
   // By the meta-data, since `down` may have deleted that peer already.
-  const mayBeBasis = otherNodeSlots(device).some(
-    ([node]) => node !== source.peerNodeId && hasBasis(device, node),
-  );
+  const mayBeBasis = otherNodeSlots(device).some(([node]) => hasBasis(device, node));
   // Any disk may be restored from a snapshot that has it.
   const mayReturn = mayBeBasis || exchangesStamps(source) || device.peerDevices.some(mayHaveIt);
   if (!mayReturn || device.peerDevices.some(namesIt)) return false;

@@ -100,3 +100,13 @@ test.each(['crash a', 'kill a,; up a'])(
     expect(trace.filter((line) => line.includes('Began resync as SyncTarget')).length).toBeLessThan(10);
   },
 );
+
+test('a source that has not heard the end of a resync, and has had a new UUID since, resyncs by bitmap', () => {
+  const steps = 'power-off a; up a, until packet 22; unplug a b; heal a b';
+  expect(findingOn('two-disks-client', steps)).toBeUndefined();
+});
+
+test('a disk that failed while its peer was Outdated between two resyncs gets no full sync from that peer', () => {
+  const steps = 'power-off b; up b, until packet 42; fail c; mend c';
+  expect(findingOn('three-disks', steps)).toBeUndefined();
+});
