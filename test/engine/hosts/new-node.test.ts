@@ -113,6 +113,7 @@ test('a new node with UUIDs that only the Primary knows meets a Secondary first'
   c.must({ command: 'disconnect', resource: 'r0', peerNodeId: a.nodeId, force: true });
   superblockOf(peerOf(c, a).device).historyUuids[0] = 0x3f4c816a03844c62n;
   for (const slot of superblockOf(peerOf(b, a).device).peers) slot.bitmapUuid &&= 0xe875c5c30d3b7f34n;
+  superblockOf(peerOf(b, a).device).historyUuids.fill(0n);
   addPeer(b, c);
   world.run(30_000);
   expect(b.kernelLog()).toContain('uuid_compare()=unrelated-data');
