@@ -65,7 +65,7 @@ function agreedSteps(present: Voters, own: Voters, others: readonly Voters[]): V
 
 /** For a node whose membership is confirmed and not changing. */
 export function nextVoters(device: Device): Voters | undefined {
-  const { resource, vote, now } = device;
+  const { resource, vote } = device;
   const [present, own] = [newestSet(vote.membership), wishedVoters(device)];
   if (own === undefined) return undefined;
   const peers = reportingPeers(device);
@@ -80,9 +80,7 @@ export function nextVoters(device: Device): Voters | undefined {
   const steps = isByConfiguration(present)
     ? [firstVoters(device, own, others)]
     : agreedSteps(present, own, others);
-  return steps.find(
-    (voters) => voters && quorumAmong(voters, committedDevice(device), 'new', now.quorum).have,
-  );
+  return steps.find((voters) => voters && quorumAmong(voters, committedDevice(device), 'new').have);
 }
 
 /**

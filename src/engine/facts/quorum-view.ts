@@ -3,6 +3,7 @@ import { isByConfiguration, type Seat, seatOf, type Voters } from '../../contrac
 import { hasCopies, type QuorumNode, tally, tallyAfterLeaving, votesNeeded } from '../../contract/quorum';
 import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { PeerFlag } from '../../metadata/superblock-flags';
+import { type ChangeOptions } from '../model/change-options';
 import { relationTo, sameUuid } from '../model/lineage';
 import { type Device, ownNode, type PeerDevice, type Resource, wantsBitmap } from '../model/objects';
 import { type DeviceChange, type PeerDeviceChange, type Side } from '../model/state-change';
@@ -145,24 +146,22 @@ const without = (text: string): QuorumDecision => ({
   text,
 });
 
+type QuorumOptions = Pick<ChangeOptions, 'hadQuorum' | 'trustsOwnDisk'>;
+
 /** Computes the quorum of a device on one side of a change. */
-export function computeQuorum(
-  node: DeviceChange,
-  side: Side,
-  hadQuorum = node.device.now.quorum,
-): QuorumDecision {
+export function computeQuorum(node: DeviceChange, side: Side, options: QuorumOptions = {}): QuorumDecision {
   const { resource, vote } = node.device;
   if (resource.next.yieldsTo !== NO_NODES) return without('another Primary goes on without this one');
   if (vote.isFailing) return without('this node cannot store its vote');
   const { sets } = membershipOf(node, side);
-  return sets.map((voters) => quorumAmong(voters, node, side, hadQuorum)).reduce(jointDecision);
+  return sets.map((voters) => quorumAmong(voters, node, side, options)).reduce(jointDecision);
 }
 
 export function quorumAmong(
   voters: Voters,
   node: DeviceChange,
   side: Side,
-  hadQuorum: boolean,
+  { hadQuorum = node.device.now.quorum, trustsOwnDisk = false }: QuorumOptions = {},
 ): QuorumDecision {
   const { now, resource } = node.device;
   return decideQuorum({
@@ -171,6 +170,7 @@ export function quorumAmong(
     disk: node[side].disk,
     seat: ownSeat(node, side, voters),
     quorumNow: hadQuorum,
+    isForced: trustsOwnDisk,
     countedDisks: now.countedDisks,
     hadTiebreaker: now.byTiebreaker,
     peers: otherVoters(node, side, voters),

@@ -30,6 +30,8 @@ export interface QuorumInput {
   readonly seat: Seat;
   /** The computed quorum of the committed state; the tiebreaker keeps it, never grants it. */
   readonly quorumNow: boolean;
+  /** The operator has just declared our disk UpToDate. */
+  readonly isForced?: boolean;
   /** We had the tiebreaker's vote in the committed state, whether or not there were enough UpToDate disks for quorum. */
   readonly hadTiebreaker: boolean;
   /** `DeviceState.countedDisks` of the committed state. */
@@ -130,6 +132,15 @@ function mayHaveTiebreaker({ peers }: QuorumInput, absent: number, visible: numb
   );
 }
 
+/**
+ * While we have quorum, a returning disk raises the required number of copies only once it is UpToDate (unlike engine.md 3.2). After
+ * `primary --force` all other disks are such: their data can only come from ours.
+ */
+function disksCountedBefore({ isForced, quorumNow, countedDisks }: QuorumInput): number {
+  if (isForced === true) return 1;
+  return quorumNow ? countedDisks : Infinity;
+}
+
 /** Decides from the counts whether this node has quorum (engine.md 3.2). */
 export function decideQuorum(input: QuorumInput): QuorumDecision {
   const counts = countVoters(input);
@@ -144,10 +155,7 @@ export function decideQuorum(input: QuorumInput): QuorumDecision {
   const mayBeQuorate = absent >= needed || mayHaveTiebreaker(input, absent, visible);
   const voters = counts.unknown > 0 || (counts.quorumless > 0 && mayBeQuorate) ? absent + visible : visible;
   const quorumAt = votesNeeded(input.quorum, voters);
-  // While we have quorum, a returning disk raises the required number of copies only once it is UpToDate (unlike engine.md 3.2).
-  const countedDisks = input.quorumNow
-    ? Math.min(voters, Math.max(input.countedDisks, counts.upToDate))
-    : voters;
+  const countedDisks = Math.min(voters, Math.max(disksCountedBefore(input), counts.upToDate));
   const minimumAt = votesNeeded(input.minimumRedundancy, countedDisks);
   const byOwnCount = visible >= quorumAt && counts.upToDate >= minimumAt;
   // A quorate peer may count copies that this diskless node does not write to, so the copies are counted here too.

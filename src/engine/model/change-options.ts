@@ -20,6 +20,8 @@ export interface ChangeOptions {
   readonly forceRecalc?: boolean;
   /** A forced demotion: openers do not prevent it. */
   readonly fsIgnOpeners?: boolean;
+  /** `primary --force` while no disk is UpToDate. */
+  readonly trustsOwnDisk?: boolean;
   /** The daemon is being replaced, and holds back all requests: a Primary may be without data, quorum or fenced peers. */
   readonly isIoHeld?: boolean;
   /** The node had quorum before its daemon was restarted, so a tiebreaker may keep it. */

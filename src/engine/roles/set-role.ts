@@ -87,16 +87,21 @@ class RoleChange {
   attempt(): void {
     this.tries++;
     const { resource, role, options, remedies, promotes } = this;
+    const trustsOwnDisk = promotes && remedies.has('trust-own-disk');
     const change: ClusterChange = {
       kind: 'change',
-      options: { tag: options.tag, verbose: this.tries >= 3, fsIgnOpeners: remedies.has('ignore-openers') },
+      options: {
+        tag: options.tag,
+        verbose: this.tries >= 3,
+        fsIgnOpeners: remedies.has('ignore-openers'),
+        trustsOwnDisk,
+      },
       volume: NO_VOLUME,
       edit: (_, outcome) => this.edit(outcome),
       outlastsLeases: promotes && !options.force,
       whyNoQuorum: ({ reachable }) =>
         promotes && !options.force ? whyNoPromotionOnPeers(resource, reachable) : undefined,
-      word: () =>
-        changeWord({ role, ...(remedies.has('trust-own-disk') && promotes && { disk: DiskState.UpToDate }) }),
+      word: () => changeWord({ role, ...(trustsOwnDisk && { disk: DiskState.UpToDate }) }),
     };
     // If the disk failed before it had stored the last Primary's UUID, we would wait for data that no disk has.
     const storing = resource.isPrimary || !promotes ? [] : resource.devices.filter(hasUnstoredUuid);

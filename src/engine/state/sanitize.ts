@@ -134,7 +134,7 @@ function sanitizeAbsentPeer(change: OpenChange, peer: OpenPeerDeviceChange): voi
 /** Computes quorum. With `quorum off` the result is only logged, not enforced. */
 function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: ChangeOptions): void {
   const { device } = node;
-  const decision = computeQuorum(node, 'new', options.hadQuorum);
+  const decision = computeQuorum(node, 'new', options);
   node.new.quorum = decision.have;
   node.new.countedDisks = decision.countedDisks;
   if (decision.byTiebreaker && decision.have && !(node.old.byTiebreaker && node.old.quorum))

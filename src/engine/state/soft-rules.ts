@@ -99,7 +99,7 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
   ) {
-    const { text } = computeQuorum(node, 'new');
+    const { text } = computeQuorum(node, 'new', options);
     if (text !== '') options.infoTexts?.push(text);
     return StateCode.NoQuorum;
   }

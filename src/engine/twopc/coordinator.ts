@@ -88,11 +88,15 @@ class Coordinator implements LocalTransaction {
     if (!mayBegin()) return whenState(resource, mayBegin, () => this.begin());
     if (change.resize === undefined) {
       let clusterWide = false;
-      const code = changeState(resource, { ...change.options, prepare: true }, () => {
-        change.edit('prepare', undefined);
-        clusterWide = isClusterWide(resource, change);
-        this.word = change.word();
-      });
+      const code = changeState(
+        resource,
+        { ...change.options, prepare: true, infoTexts: this.infoTexts },
+        () => {
+          change.edit('prepare', undefined);
+          clusterWide = isClusterWide(resource, change);
+          this.word = change.word();
+        },
+      );
       if (code < StateCode.Success) return this.finish(code);
       if (!clusterWide) return this.finish(code === StateCode.NothingToDo ? code : this.changeLocally());
     } else if (change.resize.device.now.disk < DiskState.Inconsistent) {

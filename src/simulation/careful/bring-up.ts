@@ -1,5 +1,5 @@
 import { type CheckedCluster } from '../checker/checked-cluster';
-import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
+import { clearBitmapRequest, roleRequest } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
 
 /** All hosts are started, connected and in sync; nobody is Primary. */
@@ -18,17 +18,9 @@ export function bringUp(cluster: CheckedCluster): void {
     cluster.waitFor('the first UUID', () => cluster.isInSync);
     return;
   }
-  // Nobody is UpToDate yet.
-  if (cluster.requiresCopies) requireCopies(cluster, 'off');
   first.run([roleRequest('primary', true)]);
   cluster.waitFor('the first promotion', () => first.isPrimary && first.pending === 0);
   cluster.waitFor('the initial sync', () => cluster.isInSync);
   first.run([roleRequest('secondary')]);
   cluster.waitFor('the first demotion', () => !first.isPrimary && first.pending === 0);
-  if (cluster.requiresCopies) requireCopies(cluster, 'majority');
-}
-function requireCopies(cluster: CheckedCluster, redundancy: 'off' | 'majority'): void {
-  const request = resourceOptionsRequest({ 'quorum-minimum-redundancy': redundancy });
-  for (const node of cluster.nodes) node.run([request]);
-  cluster.waitFor('the rules of quorum', () => !cluster.hasPendingCommands);
 }
