@@ -60,6 +60,34 @@ function unconfiguredPeers({ resource, configured }: Case): readonly Finding[] {
   ];
 }
 
+/** The other hosts, if the configuration connects this one to none of them. */
+export function hostsWithoutConnection({ configured, resource }: Case): readonly string[] {
+  if (configured === undefined || configured.peers.length > 0 || resource.connections.length > 0) return [];
+  return configured.hosts.filter(({ nodeId }) => nodeId !== configured.nodeId).map(({ name }) => name);
+}
+
+function leftOut(subject: Case): readonly Finding[] {
+  const others = hostsWithoutConnection(subject);
+  if (others.length === 0) return [];
+  return [
+    {
+      id: 'no-connection',
+      weight: Weight.Broken,
+      title: 'no connection is configured',
+      meaning: `The configuration also has ${listed(others)}, but no connection names this host.`,
+      data: 'Nothing is replicated to or from here.',
+      steps: [
+        {
+          where: 'every host',
+          first: `add ${subject.host} to connection-mesh in the resource file`,
+          command: drbdadm('adjust', subject.resource.name),
+          effect: 'connects this host to the others',
+        },
+      ],
+    },
+  ];
+}
+
 function changedOptions({ resource, configured }: Case): readonly Finding[] {
   const options = configured?.otherOptions ?? [];
   if (options.length === 0) return [];
@@ -124,6 +152,7 @@ function leftOverVotes(subject: Case): readonly Finding[] {
 }
 
 export const driftFindings = (subject: Case): readonly Finding[] => [
+  ...leftOut(subject),
   ...incomplete(subject),
   ...unconfiguredPeers(subject),
   ...changedOptions(subject),

@@ -1,4 +1,5 @@
 /** This host's own disks. */
+import { hostsWithoutConnection } from './configuration-drift';
 import { type DeviceRefusal } from '../contract/refusals';
 import { type DeviceSnapshot, type PeerDeviceSnapshot } from '../contract/snapshot';
 import { ConnectionState, DiskState, ReplicationState, Role } from '../contract/states';
@@ -276,7 +277,9 @@ function inconsistent(subject: Case, device: DeviceSnapshot): Finding {
   const peers = peersOf(subject, volume);
   const since = lastLine(subject.events, changed('disk', { to: ['Inconsistent'] }), { volume })?.at;
   const disks = peers.filter(({ info }) => info.intentionalDiskless !== true);
-  const areAllHere = disks.every(({ info }) => info.disk === DiskState.Inconsistent);
+  const areAllHere =
+    disks.every(({ info }) => info.disk === DiskState.Inconsistent) &&
+    hostsWithoutConnection(subject).length === 0;
   const refusal = deviceRefusal(subject, volume);
   const first = diskRemedy(refusal, subject.host);
   if (refusal !== undefined && first !== undefined)

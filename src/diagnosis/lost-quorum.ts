@@ -1,4 +1,5 @@
 /** Why a host has no quorum: hosts are missing, or those that are there cannot give it. */
+import { hostsWithoutConnection } from './configuration-drift';
 import { votesNeeded } from '../contract/quorum';
 import { DiskState, diskStateName } from '../contract/states';
 import { type Case, isConnected, listed, peerName } from './finding';
@@ -35,7 +36,8 @@ export function quorumCause(subject: Case): string {
   const votes = votesNeeded(options.quorum ?? 'majority', voters.length);
   const copies = votesNeeded(options['quorum-minimum-redundancy'] ?? 'off', voters.length);
   const wanted = Math.max(votes, copies);
-  const missing = missingPeers(subject);
+  const [missing, unnamed] = [missingPeers(subject), hostsWithoutConnection(subject)];
+  if (unnamed.length > 0) return `Too few hosts are connected for quorum: ${unnamed.join(', ')} missing.`;
   if (wanted > voters.length)
     return `The options ask for ${wanted} hosts with a disk for quorum, and only ${voters.length} are set up on this host.`;
   if (here.length < wanted) return `Too few hosts are connected for quorum: ${missing.join(', ')} missing.`;

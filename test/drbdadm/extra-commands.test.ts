@@ -81,6 +81,21 @@ describe('check', () => {
     expect((JSON.parse(answer.stdout) as readonly { id: string }[]).map((found) => found.id)).toEqual([id]);
   });
 
+  test('a host that connection-mesh leaves out is named', async () => {
+    const third =
+      '  on gamma { node-id 2; address 10.0.0.3:7789; }\n  connection-mesh { hosts alpha beta; }\n  on beta';
+    const answer = await check(written(good.replace('  on beta', third)));
+    expect(answer.stdout).toMatch(
+      /gamma has no connection .*\[host-without-connection\][^]*0 errors, 1 warning\n/,
+    );
+  });
+
+  test('a resource file that no include matches is named', async () => {
+    fs.writeFileSync(path.join(directory, 'r0.conf'), good);
+    const answer = await check(written('include "*.res";\n'));
+    expect(answer.stdout).toMatch(/no resource is defined: .*r0\.conf.*\[no-resource\]/);
+  });
+
   test('a secret that every user can read is told once a file, folders above keep them out', async () => {
     const found = async (): Promise<readonly string[]> => {
       const second = good.slice(good.indexOf('resource')).replace(/7789/g, '7790');

@@ -177,10 +177,42 @@ function reviewDisks(resource: Resource): readonly Diagnostic[] {
   return [warning('no-disk', resource.origin, `resource ${resource.name} has no disk on any host`)];
 }
 
+/** Two hosts are connected by themselves. Each further one has to be named in a connection. */
+function reviewLoneHosts(resource: Resource): readonly Diagnostic[] {
+  const { hosts, connections, name } = resource;
+  const connected = new Set(
+    connections.flatMap(({ paths }) => paths.flatMap(({ ends }) => ends.map(({ host }) => host))),
+  );
+  // An end without a host has been reported as an error.
+  if (hosts.length < 3 || connected.size === 0 || connected.has(undefined)) return [];
+  return hosts
+    .filter((host) => !connected.has(host))
+    .map(({ names, origin }) =>
+      warning(
+        'host-without-connection',
+        origin,
+        `${names.join(' ')} has no connection in resource ${name}, so it gets no data; add it to connection-mesh`,
+      ),
+    );
+}
+
+function reviewEmptyIncludes({ resources, emptyIncludes }: Config): readonly Diagnostic[] {
+  if (resources.length > 0) return [];
+  return emptyIncludes.map(({ pattern, origin, others }) => {
+    const there = others.length === 0 ? '' : ` (there: ${others.slice(0, 5).join(', ')})`;
+    return warning(
+      'no-resource',
+      origin,
+      `no resource is defined: include "${pattern}" matches no file${there}`,
+    );
+  });
+}
+
 /** Warnings in file order; each is given once, however many connections share its line. */
 export function reviewConfiguration(config: Config, machine = thisMachine): readonly Diagnostic[] {
   const ofResources = config.resources.flatMap((resource) => [
     ...reviewDisks(resource),
+    ...reviewLoneHosts(resource),
     ...reviewQuorum(resource),
     ...reviewRedundancy(resource),
     ...reviewFencing(resource),
@@ -188,7 +220,7 @@ export function reviewConfiguration(config: Config, machine = thisMachine): read
     ...reviewConditions(resource.options.resource),
     ...netOptionsOf(resource).flatMap((net) => reviewConnection(resource, net)),
   ]);
-  const all = [...reviewHost(config, machine), ...ofResources];
+  const all = [...reviewEmptyIncludes(config), ...reviewHost(config, machine), ...ofResources];
   const seen = new Set<string>();
   return all.filter((diagnostic) => {
     const key = `${diagnostic.id} ${diagnostic.text}`;

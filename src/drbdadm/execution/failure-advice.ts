@@ -51,7 +51,16 @@ export function failureAdvice(
     return `that peer still has its disk: run 'drbdadm adjust ${resource}' with the new file there first, then here`;
   if (complaint.includes('marked as intentional diskless on a peer'))
     return `run 'drbdadm adjust ${resource}' with the new file on the other nodes first, then here`;
-  if (words[0] === 'primary' && complaint.includes('Need access to UpToDate data'))
+  if (complaint.includes('Not enough free bitmap slots'))
+    return (
+      `the meta-data of this disk have no room for another peer. Enlarge the disk by 1 MiB, and 200 MiB more for each TiB. Then, while\n` +
+      `  another disk is UpToDate, make the meta-data anew, which starts a full sync:\n` +
+      `  drbdadm detach ${resource} && drbdadm create-md --max-peers=7 ${resource} && drbdadm adjust ${resource}`
+    );
+  const lacksData = words[0] === 'primary' && complaint.includes('Need access to UpToDate data');
+  if (lacksData && words.includes('--force'))
+    return `--force needs a disk that is attached: 'drbdadm why ${resource}' says why this node has none`;
+  if (lacksData)
     return (
       `'drbdadm why ${resource}' shows where the newest data are. If the resource is new, 'drbdadm primary --force ${resource}'\n` +
       `  makes this disk the first copy, and overwrites the disks of the peers`
