@@ -21,7 +21,7 @@ import { type Subject, subjectOf } from '../command/subject';
 import { ToFile } from './to-file';
 import { type ProgramOptions, ToProgram } from './to-program';
 import { ToOutput, ToPipe } from './to-stream';
-import { takenDuringRestore } from './unfinished-restore';
+import { takenDuringRestore } from '../diagnosis/unfinished-restore';
 
 interface BackupOptions extends ProgramOptions, ChainOptions {
   readonly archive?: boolean;

@@ -5,7 +5,7 @@ import path from 'node:path';
 import { dataExtent, HEAD_BYTES, hasText } from '../metadata/data-extent';
 import { ask } from '../command/programs';
 import { ZEROS } from './pieces';
-import { isUnfinishedRestore, UNFINISHED_RESTORE } from './unfinished-restore';
+import { isUnfinishedRestore, UNFINISHED_RESTORE } from '../diagnosis/unfinished-restore';
 
 export interface Contents {
   /** For people: `ext4 LABEL=data`. */

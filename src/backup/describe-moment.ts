@@ -10,7 +10,7 @@ import { type Description } from './description';
 import { NbdPipeline } from './nbd-pipeline';
 import { PIECE } from './pieces';
 import { type Subject } from '../command/subject';
-import { isUnfinishedRestore } from './unfinished-restore';
+import { isUnfinishedRestore } from '../diagnosis/unfinished-restore';
 
 export function stateLine({ resource, host }: Subject, image: ImageFacts): string {
   const { volume, size, role, disk, currentUuid } = image;

@@ -1,4 +1,5 @@
 /** Moves one resource with its services, by the means of its manager, and checks that it runs there. */
+import { printMarkCommand, restoreToRepeat, showsMark } from '../diagnosis/unfinished-restore';
 import { setTimeout as pause } from 'node:timers/promises';
 import { below, configurationOf, drbdPrimitive, idOf, parseCib, whyUnmanaged } from '../diagnosis/cib';
 import { printable } from '../drbdadm/why/why-text';
@@ -118,7 +119,12 @@ async function useOn(shell: NodeShell, answers: ClusterAnswers, state: NodeState
     await shell.run(state.host, 'drbdadm', 'primary', answers.name);
   if (mount === undefined) return;
   if (device === undefined) throw new ClusterError(`${state.host} has no block device for ${answers.name}`);
-  await shell.run(state.host, 'mount', '-o', mountOptions, device, mount);
+  try {
+    await shell.run(state.host, 'mount', '-o', mountOptions, device, mount);
+  } catch (error) {
+    const printed = await shell.ask(state.host, ...printMarkCommand(device)).catch(() => undefined);
+    throw showsMark(printed) ? new ClusterError(restoreToRepeat(answers.name)) : error;
+  }
 }
 
 async function byHand(shell: NodeShell, move: Move): Promise<void> {

@@ -40,6 +40,32 @@ onMachine('the old files are copied, then kept aside, and return when the data a
   expect(fs.existsSync(machines.file('srv.before-r0'))).toBe(false);
 });
 
+onMachine('files that do not fit are refused by apply and by join, before anything is changed', async () => {
+  machines = await machinesWithSsh();
+  await sh('mkdir srv; head -c 30M /dev/urandom >srv/big');
+  await machines.init('ab', '--size=32M', `--mount=${machines.file('srv')}`);
+  for (const line of ['apply --yes r0.res', 'join r0.res'])
+    expect(await machines.on('a', 'env', ...typed(line))).toMatchObject({
+      status: 1,
+      output: expect.stringMatching(/take 30(\.\d)? MiB, and the new file system has room for about 2\d/),
+    });
+  expect(['srv/big', 'a.img'].map((name) => fs.existsSync(machines.file(name)))).toEqual([true, false]);
+});
+
+onMachine('a mount that fails after an unfinished restore says so', async () => {
+  await setUp();
+  await sh('umount srv; head -c 20M a.img >cut.img; drbdadm primary r0');
+  expect(await sh('! cat cut.img | udrbd restore --yes --without-checksum r0 - 2>&1')).toContain(
+    'partly overwritten',
+  );
+  await sh('drbdadm secondary r0');
+  for (const line of ['apply --yes r0', 'move r0 a'])
+    expect(await machines.on('a', 'env', ...typed(line))).toMatchObject({
+      status: 1,
+      output: expect.stringContaining('a restore has not finished. Repeat it: udrbd restore r0'),
+    });
+});
+
 onMachine(
   'files below a mounted file system, as 0.2 left them, move aside, and stay there while data exist',
   async () => {

@@ -3,7 +3,7 @@ import { SetupError } from '../../command/setup-error';
 import { damageIn } from '../description';
 import { NoVerdict } from '../no-verdict';
 import { forgetCached } from '../stable-files';
-import { takenDuringRestore, UNFINISHED_RESTORE } from '../unfinished-restore';
+import { takenDuringRestore, UNFINISHED_RESTORE } from '../../diagnosis/unfinished-restore';
 import { type Chain } from './chain';
 import { noteChecked } from './check-times';
 import { problemOf, readChecksum, readLayers, wrongChecksum } from './read-points';

@@ -7,7 +7,7 @@ import { SetupError } from '../../command/setup-error';
 import { isDamage } from '../flaws';
 import { noBackupIn } from '../restore/stored-backup';
 import { SECTOR } from '../../command/subject';
-import { UNFINISHED_RESTORE } from '../unfinished-restore';
+import { UNFINISHED_RESTORE } from '../../diagnosis/unfinished-restore';
 import { type Chain, chainAt } from './chain';
 import { checkTimesOf } from './check-times';
 

@@ -5,7 +5,7 @@ import { Checksum } from '../checksum';
 import { damageIn, type Description } from '../description';
 import { Progress } from '../../command/progress';
 import { SECTOR } from '../../command/subject';
-import { takenDuringRestore, UNFINISHED_RESTORE } from '../unfinished-restore';
+import { takenDuringRestore, UNFINISHED_RESTORE } from '../../diagnosis/unfinished-restore';
 import { type Part } from './image-source';
 import { type StoredBackup, type StoredImage } from './stored-backup';
 

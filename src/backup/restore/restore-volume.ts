@@ -10,7 +10,7 @@ import { NbdPipeline } from '../nbd-pipeline';
 import { PIECE, piecesOf, Window, writeSparsely } from '../pieces';
 import { readRanges } from '../read-ranges';
 import { SECTOR, type Subject } from '../../command/subject';
-import { unfinishedHead } from '../unfinished-restore';
+import { unfinishedHead } from '../../diagnosis/unfinished-restore';
 import { checkForm, Damaged, type Reading, readWhole } from './check-image';
 import { type Part } from './image-source';
 import { type StoredImage } from './stored-backup';

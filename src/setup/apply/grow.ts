@@ -33,12 +33,12 @@ function mayResizeExt(): boolean {
   return ((BigInt(`0x${effective}`) >> CAP_SYS_RESOURCE) & 1n) === 1n;
 }
 
-function obstacleTo(command: CommandLine | undefined, folder: string): string | undefined {
+function obstacleTo(command: CommandLine | undefined, device: string, folder: string): string | undefined {
   if (command === undefined) return `grow the file system on ${folder} yourself.`;
   if (!isInstalled(command[0]))
     return `install ${command[0]} and apply again, to grow the file system on ${folder}.`;
   if (command[0] === 'resize2fs' && !mayResizeExt())
-    return `the file system on ${folder} cannot grow while it is mounted, as root lacks CAP_SYS_RESOURCE here. Unmount it, and run ${command.join(' ')}.`;
+    return `the file system on ${folder} cannot grow while it is mounted, as root lacks CAP_SYS_RESOURCE here. Unmount it, and run: e2fsck -f ${device} && ${command.join(' ')}`;
   return undefined;
 }
 
@@ -52,7 +52,7 @@ export function mountedFileSystem(
   const obstacle =
     kind === 'btrfs' && size <= LEAST_BTRFS
       ? `the btrfs on ${folder} keeps its size: Linux grows none to less than 256 MiB.`
-      : obstacleTo(growCommand(kind, deviceOf(me), folder), folder);
+      : obstacleTo(growCommand(kind, deviceOf(me), folder), deviceOf(me), folder);
   // The backing disk has the superblock too, and can be read without quorum.
   const bytes = backingDevice === '' ? undefined : extentOn(backingDevice, kind);
   return { kind, folder, obstacle, bytes: bytes ?? Number.MAX_SAFE_INTEGER };

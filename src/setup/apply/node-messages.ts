@@ -111,6 +111,8 @@ export interface Survey {
   /** Some node within its reach is Primary. */
   readonly seesPrimary?: boolean;
   readonly needsFileSystem?: boolean;
+  /** What a new file system would get from its mount point. */
+  readonly bytesToCopy?: number;
   /** Peers whose connections have to be made anew, with TLS or without. */
   readonly otherTls?: readonly string[];
   readonly changesSecret?: boolean;

@@ -1,4 +1,5 @@
 /** From the surveys of all nodes: whether the change is safe, and the order of steps that keeps the service up. */
+import { whyFilesDoNotFit } from '../join/files-to-copy';
 import { surelyKeepsQuorum } from '../../contract/quorum';
 import { type Cluster, diskfulNodes, listed } from '../cluster';
 import { SetupError } from '../../command/setup-error';
@@ -253,21 +254,21 @@ function setUpSteps({ members, leavers }: Situation, leader: Node): PlannedStep[
 }
 
 type Growth = Pick<ApplyPlan, 'lines' | 'warnings'> & { readonly steps: readonly PlannedStep[] };
+const NO_GROWTH: Growth = { lines: [], warnings: [], steps: [] };
 
 function fileSystemGrowth({ cluster, primary }: Situation, bytes: number, isResized: boolean): Growth {
-  const nothing = { lines: [], warnings: [], steps: [] };
   const found = primary?.fileSystem;
   if (primary === undefined || found === undefined)
     return {
-      ...nothing,
+      ...NO_GROWTH,
       warnings: isResized
         ? [
             `${cluster.name} is not mounted, so what is on it does not grow. Mount it and apply again, or grow it yourself.`,
           ]
         : [],
     };
-  if (!isResized && found.bytes + SLACK > bytes) return nothing;
-  if (found.obstacle !== undefined) return { ...nothing, warnings: [`${primary.name}: ${found.obstacle}`] };
+  if (!isResized && found.bytes + SLACK > bytes) return NO_GROWTH;
+  if (found.obstacle !== undefined) return { ...NO_GROWTH, warnings: [`${primary.name}: ${found.obstacle}`] };
   const text = `grow the file system (${found.kind}) on ${found.folder}`;
   return { lines: [[primary.name, { text }]], warnings: [], steps: each([primary], 'grow-file-system') };
 }
@@ -277,7 +278,7 @@ function growth(situation: Situation, leader: Node): Growth {
   const disks = members.filter(({ hasDisk }) => hasDisk);
   const now = Math.max(...members.map(({ deviceBytes = 0 }) => deviceBytes));
   const possible = Math.min(...disks.map(({ room }) => room?.grown ?? 0));
-  if (!disks.some(({ hasData }) => hasData) || now === 0) return { lines: [], warnings: [], steps: [] };
+  if (!disks.some(({ hasData }) => hasData) || now === 0) return NO_GROWTH;
   if (possible <= now) return fileSystemGrowth(situation, now, false);
   if (disks.length < diskfulNodes(cluster).length)
     return {
@@ -286,7 +287,7 @@ function growth(situation: Situation, leader: Node): Growth {
       warnings: [`${cluster.name} grows only when every node with a disk takes part.`],
     };
   const resizer = primary?.hasDisk === true ? primary : leader;
-  const rest = fileSystemGrowth(situation, possible, true);
+  const rest = makesFileSystem(situation, leader) ? NO_GROWTH : fileSystemGrowth(situation, possible, true);
   return {
     lines: [
       [
@@ -318,19 +319,31 @@ function leaderOf({ cluster, members }: Situation): Node {
   );
 }
 
-function firstUse(
-  { cluster: { mount, manager, filesystem = 'ext4' }, members }: Situation,
-  leader: Node,
-): PlanLines {
-  const isNew = !members.some(({ hasData, becomesSource }) => hasData === true || becomesSource === true);
+const isNewResource = ({ members }: Situation): boolean =>
+  !members.some(({ hasData, becomesSource }) => hasData === true || becomesSource === true);
+
+const makesFileSystem = (situation: Situation, leader: Node): boolean =>
+  situation.cluster.mount !== undefined && (isNewResource(situation) || leader.needsFileSystem === true);
+
+function checkFilesFit(situation: Situation, leader: Node): void {
+  if (!makesFileSystem(situation, leader)) return;
+  const deviceBytes = Math.min(...situation.members.flatMap(({ room }) => room?.grown ?? []));
+  const obstacle = whyFilesDoNotFit(situation.cluster, leader.bytesToCopy ?? 0, deviceBytes);
+  if (obstacle !== undefined) refuse(`${leader.name}: ${obstacle}`);
+}
+
+function firstUse(situation: Situation, leader: Node): PlanLines {
+  const {
+    cluster: { mount, manager, filesystem = 'ext4' },
+    members,
+  } = situation;
   // A run that was cut short in its mkfs has left the leader Primary.
   const isUnused =
     mount !== undefined &&
     (leader.needsFileSystem === true || !members.some(({ seesPrimary }) => seesPrimary));
   const texts = [
-    isNew && 'declare the empty disks UpToDate, without a sync',
-    mount !== undefined &&
-      (isNew || leader.needsFileSystem === true) &&
+    isNewResource(situation) && 'declare the empty disks UpToDate, without a sync',
+    makesFileSystem(situation, leader) &&
       `make ${filesystem === 'btrfs' ? 'a' : 'an'} ${filesystem} file system, with a copy of what is in ${mount}`,
     isUnused && manager === undefined && `mount it on ${mount}`,
     ...(leader.ofManager?.texts ?? []),
@@ -397,6 +410,7 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
     checkService,
   ])
     check(situation);
+  checkFilesFit(situation, leader);
   const ofUse = firstUse(situation, leader);
   const lines = [...ofNodes, ...fullSyncs(situation), ...ofUse, ...grown.lines];
   const isBegun = ofUse.length > 0 || (cluster.manager !== undefined && lines.length > 0);

@@ -11,16 +11,16 @@ import { firewallWarnings } from '../join/firewall';
 import { hasPrimary } from '../join/first-use';
 import { type Installation, isIncluded } from '../join/install-resource';
 import { type Joining } from '../join/joining';
-import { whyUnprotected } from '../join/mount-point';
+import { bytesToCopy, whyUnprotected } from '../join/mount-point';
 import { membership, readCib } from '../join/pacemaker';
 import { describeLoading, refuseTakenIds, retryActions } from '../join/pacemaker-resources';
-import { dataBytes, describeContents, type DiskPlan } from '../join/plan-disk';
+import { describeContents, type DiskPlan, roomOf } from '../join/plan-disk';
 import { ask } from '../../command/programs';
 import { hasContent } from '../join/put-file';
 import { checkRoom } from '../join/reserve-space';
 import { connectedPeers } from '../join/resource-state';
 import { planSetUp, type SetUp } from '../join/set-up';
-import { fileBytes, logGeometry } from '../log-size';
+import { fileBytes } from '../log-size';
 import { mainConfigFile } from '../read-cluster';
 import { sparseWarning } from '../sparse-files';
 import { checkEdits } from './check-edits';
@@ -107,17 +107,6 @@ function ofPacemaker(joining: Joining): Survey['ofManager'] {
 const retries = ({ cluster, me }: Joining): Action[] =>
   cluster.manager === 'pacemaker' ? retryActions(cluster, [me.name], readCib()) : [];
 
-function roomOf({ cluster, me }: Joining, { steps, contents }: DiskPlan): Survey['room'] {
-  if (me.disk === undefined || (contents === undefined && !steps.includes('make-file'))) return undefined;
-  const size = fileBytes(cluster);
-  const bytes = steps.includes('set-size') ? size : (contents?.bytes ?? 0);
-  const record = steps.includes('create-md') ? undefined : contents?.metaData[0]?.record;
-  const room = (all: number): number =>
-    dataBytes(all, record ?? logGeometry(cluster.logBytes), record?.bmMaxPeers);
-  const grown = contents?.isFile === false ? bytes : Math.max(size, bytes);
-  return { now: room(bytes), grown: room(grown) };
-}
-
 function renamedPeers({ cluster }: Joining, { installation, state }: SetUp): NonNullable<Survey['renamed']> {
   return (installation.installed?.cluster.nodes ?? []).flatMap(({ id, name: from }) => {
     const to = cluster.nodes.find((node) => node.id === id)?.name ?? from;
@@ -137,6 +126,9 @@ export async function survey(joining: Joining): Promise<Survey> {
   const isEmptySource = disk.steps.includes('declare-good') && disk.steps.includes('stamp-empty');
   const isUnconnected = state?.peers.every(({ isConnected }) => isConnected) !== true;
   const keepsDisk = isAttached && disk.steps.length === 0;
+  const hasData = me.disk !== undefined && (isAttached ? !state.isJustCreated : isStored);
+  const lacksFileSystem =
+    cluster.mount !== undefined && (isEmptySource || (keepsDisk && needsFileSystem(joining, state)));
   const warnings =
     me.disk === undefined ? [] : [sparseWarning(me.disk, cluster.size), whyUnprotected(cluster)];
   return {
@@ -153,7 +145,7 @@ export async function survey(joining: Joining): Promise<Survey> {
       ...(isUnconnected ? firewallWarnings(joining) : []),
     ],
     isUpToDate: state?.disk === DiskState.UpToDate,
-    hasData: me.disk !== undefined && (isAttached ? !state.isJustCreated : isStored),
+    hasData,
     becomesSource: disk.steps.includes('declare-good'),
     isToKeep: joining.dataOn === me,
     isMoved,
@@ -167,8 +159,8 @@ export async function survey(joining: Joining): Promise<Survey> {
     room: roomOf(joining, disk),
     fileSystem: state?.isPrimary === true ? mountedFileSystem(joining, state.backingDevice) : undefined,
     seesPrimary: state !== undefined && hasPrimary(state),
-    needsFileSystem:
-      cluster.mount !== undefined && (isEmptySource || (keepsDisk && needsFileSystem(joining, state))),
+    needsFileSystem: lacksFileSystem,
+    bytesToCopy: me.disk !== undefined && (!hasData || lacksFileSystem) ? bytesToCopy(cluster) : 0,
     otherTls: setUp.otherTls,
     changesKey: setUp.changesKey,
     changesSecret: (installation.installed?.cluster ?? cluster).secret !== cluster.secret,

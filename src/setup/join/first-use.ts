@@ -8,6 +8,7 @@ import path from 'node:path';
 import { lockNow } from '../../host-files/file-lock';
 import { runDirectoryPath } from '../../host-files/run-directory';
 import { DiskState } from '../../contract/states';
+import { printMarkCommand, restoreToRepeat, showsMark } from '../../diagnosis/unfinished-restore';
 import { startDetached } from '../../program/run-to-end';
 import { mountOptions } from '../../health/duties';
 import { programDirectory } from '../../lab/lab-host';
@@ -19,7 +20,7 @@ import { makeFileSystemIfNone } from './file-system';
 import { deviceOf, type Joining } from './joining';
 import { mountPointActions } from './mount-point';
 import { loadResources } from './pacemaker-resources';
-import { insist, run } from '../../command/programs';
+import { ask, insist, run } from '../../command/programs';
 import { startReactor } from './reactor';
 import { type PeerState, type ResourceState, stateWhen } from './resource-state';
 import { isMountedHere } from './services';
@@ -56,8 +57,17 @@ export const canBeginUse = (joining: Joining, state: ResourceState): boolean =>
 export const hasPrimary = (state: ResourceState): boolean =>
   state.isPrimary || state.peers.some((peer) => peer.isPrimary);
 
+function mountHere({ cluster, me }: Joining, folder: string): void {
+  try {
+    run('mount', '-o', mountOptions(cluster.filesystem, cluster.thin), deviceOf(me), folder);
+  } catch (error) {
+    const isUnfinished = showsMark(ask(...printMarkCommand(deviceOf(me))));
+    throw isUnfinished ? new SetupError(restoreToRepeat(cluster.name)) : error;
+  }
+}
+
 async function takeSteps(joining: Joining, patience: number): Promise<void> {
-  const { cluster, me } = joining;
+  const { cluster } = joining;
   const { name, mount, manager } = cluster;
   let state = await stateWhen(name, (now) => canBeginUse(joining, now), patience);
   if (state !== undefined && areAllDisksEmpty(joining, state)) {
@@ -73,8 +83,7 @@ async function takeSteps(joining: Joining, patience: number): Promise<void> {
   const isInUse = manager === undefined && hasPrimary(state) && !state.isPrimary;
   if (mount !== undefined && !isInUse && !isMountedHere(joining)) {
     await makeFileSystemIfNone(joining, mount, state);
-    if (manager === undefined)
-      run('mount', '-o', mountOptions(cluster.filesystem, cluster.thin), deviceOf(me), mount);
+    if (manager === undefined) mountHere(joining, mount);
   }
   if (manager === 'pacemaker') await loadResources(joining, patience);
   if (manager === 'reactor') for (const action of startReactor(joining)) action.run();

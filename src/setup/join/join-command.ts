@@ -12,10 +12,12 @@ import { goOn, stillUp, whatIsLeft } from './finish';
 import { firewallWarnings } from './firewall';
 import { beginUse } from './first-use';
 import { type Joining, joiningOf } from './joining';
-import { whyUnprotected } from './mount-point';
+import { whyFilesDoNotFit } from './files-to-copy';
+import { bytesToCopy, whyUnprotected } from './mount-point';
+import { roomOf } from './plan-disk';
 import { lockChange, lockStep } from './node-locks';
 import { resourceState, stateWhen } from './resource-state';
-import { planSetUp } from './set-up';
+import { planSetUp, type SetUp } from './set-up';
 
 interface JoinOptions {
   readonly dataOn?: string;
@@ -33,6 +35,13 @@ function warningsOfNode({ cluster, me }: Joining): string[] {
   return [whyUnprotected(cluster), naming].filter((warning) => warning !== undefined);
 }
 
+function checkFilesFit(joining: Joining, { installation, disk }: SetUp): void {
+  const { cluster, me, leader } = joining;
+  if (me !== leader || installation.installed !== undefined || !disk.steps.includes('stamp-empty')) return;
+  const obstacle = whyFilesDoNotFit(cluster, bytesToCopy(cluster), roomOf(joining, disk)?.grown ?? 0);
+  if (obstacle !== undefined) throw new SetupError(`${obstacle} Nothing was changed.`);
+}
+
 async function join(file: string, options: JoinOptions): Promise<void> {
   const seconds = options.wait === undefined ? undefined : wholeNumber('--wait', options.wait, 0, 86400);
   const joining = joiningOf(file, options.dataOn);
@@ -46,7 +55,9 @@ async function join(file: string, options: JoinOptions): Promise<void> {
     );
   const wasUnused = (await resourceState(name))?.hasGoodData !== true;
   const locks = [await lockChange(`'udrbd join' (process ${process.pid})`), await lockStep()];
-  (await planSetUp(joining)).carryOut();
+  const setUp = await planSetUp(joining);
+  checkFilesFit(joining, setUp);
+  setUp.carryOut();
   for (const lock of locks) fs.closeSync(lock);
   for (const warning of warningsOfNode(joining)) say(1, `Warning: ${warning}`);
   if (seconds !== undefined)

@@ -124,6 +124,22 @@ export function mountPointActions(cluster: Cluster): Action[] {
   return [...release, ...actionIf(isFilled || !isClosed(folder), text, () => protect(name, folder))];
 }
 
+/** The space that the first file system needs for its copy: of the files in the folder, and of those moved aside. */
+export function bytesToCopy({ name, mount }: Cluster): number {
+  if (mount === undefined) return 0;
+  const folder = realFolder(mount);
+  if (!fs.existsSync(folder) || ask('mountpoint', '-q', folder) !== undefined) return 0;
+  const listing = ask(
+    'du',
+    '-sxc',
+    '--block-size=1',
+    '--',
+    folder,
+    realFolder(formerFolder(name, mount).files),
+  );
+  return Number(/(\d+)\t.*$/.exec(listing ?? '')?.[1] ?? 0);
+}
+
 /** What the first file system is to be a copy of, and the mode of its root. */
 export function formerFolder(name: string, mount: string): { readonly files: string; readonly mode: number } {
   const [record, folder] = [recordOf(name), realFolder(mount)];

@@ -9,6 +9,7 @@ import {
   INDEX_INTERNAL,
   MIN_DEVICE_BYTES,
 } from '../../metadata/layout';
+import { type MetaRecord } from '../../metadata/meta-record';
 import { DEFAULT_BYTES_PER_BIT, UUID_JUST_CREATED } from '../../metadata/superblock-flags';
 import { diskfulNodes, MAX_PEERS } from '../cluster';
 import { fileBytes, logArguments, logGeometry } from '../log-size';
@@ -57,7 +58,15 @@ export function describeContents({ kinds, metaData }: DiskContents): string {
   return [...data, ...(metaData.length === 0 ? [] : ['DRBD meta-data'])].join(' and ') || 'data';
 }
 
-export function refuseData({ cluster, me }: Joining, disk: Disk, what = describeContents(disk)): never {
+export function refuseData(
+  { cluster, me, hasSource }: Joining,
+  disk: Disk,
+  what = describeContents(disk),
+): never {
+  if (hasSource === true)
+    throw new SetupError(
+      `${disk.path} holds ${what}. Nothing was changed. To overwrite it with the present data, repeat this command with --data-on OTHER, where OTHER is a node that is UpToDate.`,
+    );
   const erase = disk.isFile
     ? cluster.size === undefined
       ? 'create the file again'
@@ -155,6 +164,17 @@ function planUnused(joining: Joining, disk: Disk): DiskStep[] {
   return [];
 }
 
+const isOfOtherNode = ({ nodeId }: MetaRecord, { me }: Joining): boolean => nodeId >= 0 && nodeId !== me.id;
+
+/** A node that is added again gets a new node-id. Or two nodes' disks were swapped. */
+function planFormerMember(joining: Joining, disk: Disk, nodeId: number): DiskStep[] {
+  const { cluster, me, dataOn } = joining;
+  if (dataOn !== undefined) return planNewMember(joining, disk, false);
+  const owner = cluster.nodes.find(({ id }) => id === nodeId)?.name;
+  const whose = owner === undefined ? 'from before a node was removed' : `of ${owner}, not of ${me.name}`;
+  return refuseData({ ...joining, hasSource: true }, disk, `a copy of ${cluster.name} ${whose}`);
+}
+
 function planExisting(
   joining: Joining,
   disk: Disk,
@@ -176,6 +196,9 @@ function planExisting(
   if (!isAttached && isInstalled && disk.metaData.length === 0 && ask(...metaDataAtFormerEnd) !== undefined)
     return [];
   const record = disk.metaData.find(({ format, start }) => format === 'v09' && start !== undefined)?.record;
+  // DRBD would refuse it, and only after the other nodes have been changed.
+  if (!isAttached && record?.deviceUuid === deviceStamp(joining.cluster) && isOfOtherNode(record, joining))
+    return planFormerMember(joining, disk, record.nodeId);
   const isNew = isAttached ? state.isJustCreated : record?.currentUuid === UUID_JUST_CREATED;
   // A disk that was replaced with drbdadm has no stamp.
   const isMember =
@@ -228,7 +251,7 @@ export function planDisk(joining: Joining, state: ResourceState | undefined, isI
       throw new SetupError(
         `${disk} can take the place of ${state.backingDevice} only while a connected peer is UpToDate`,
       );
-    const { steps, contents } = planDisk(joining, undefined, isInstalled);
+    const { steps, contents } = planDisk({ ...joining, hasSource: true }, undefined, isInstalled);
     if (steps.includes('declare-good'))
       throw new SetupError(
         `--data-on: ${disk} is to get its data from a peer. To keep what is on it instead: ${setUpAnew(joining.cluster)}`,
@@ -243,4 +266,19 @@ export function planDisk(joining: Joining, state: ResourceState | undefined, isI
     };
   if (state?.isAttached === true) refuseDeleted(joining, disk, state);
   return { steps: withSpace(joining, disk, planMissing(joining, disk)), contents };
+}
+
+/** How large a device the disk holds once it is set up, and once its file has the new size. */
+export function roomOf(
+  { cluster, me }: Joining,
+  { steps, contents }: DiskPlan,
+): { readonly now: number; readonly grown: number } | undefined {
+  if (me.disk === undefined || (contents === undefined && !steps.includes('make-file'))) return undefined;
+  const size = fileBytes(cluster);
+  const bytes = steps.includes('set-size') ? size : (contents?.bytes ?? 0);
+  const record = steps.includes('create-md') ? undefined : contents?.metaData[0]?.record;
+  const room = (all: number): number =>
+    dataBytes(all, record ?? logGeometry(cluster.logBytes), record?.bmMaxPeers);
+  const grown = contents?.isFile === false ? bytes : Math.max(size, bytes);
+  return { now: room(bytes), grown: room(grown) };
 }
