@@ -171,8 +171,15 @@ function planFormerMember(joining: Joining, disk: Disk, nodeId: number): DiskSte
   const { cluster, me, dataOn } = joining;
   if (dataOn !== undefined) return planNewMember(joining, disk, false);
   const owner = cluster.nodes.find(({ id }) => id === nodeId)?.name;
-  const whose = owner === undefined ? 'from before a node was removed' : `of ${owner}, not of ${me.name}`;
-  return refuseData({ ...joining, hasSource: true }, disk, `a copy of ${cluster.name} ${whose}`);
+  if (owner !== undefined)
+    throw new SetupError(
+      `${disk.path} is the disk of ${owner}, not of ${me.name}. Nothing was changed. Give each node its own disk back, and repeat this command. If this is only a copy of that disk, overwrite it by adding --data-on ${owner}.`,
+    );
+  return refuseData(
+    { ...joining, hasSource: true },
+    disk,
+    `a copy of ${cluster.name} from before a node was removed`,
+  );
 }
 
 function planExisting(
