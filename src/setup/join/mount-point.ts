@@ -11,6 +11,7 @@ import { besides, type Cluster } from '../cluster';
 import { installedFile } from '../read-cluster';
 import { type Action, actionIf } from './action';
 import { ask, run } from '../../command/programs';
+import { SetupError } from '../../command/setup-error';
 import { putFile, readIfThere, removeFiles } from './put-file';
 
 /** What was done to the folder, for the first mkfs and for `udrbd remove`. */
@@ -129,15 +130,13 @@ export function bytesToCopy({ name, mount }: Cluster): number {
   if (mount === undefined) return 0;
   const folder = realFolder(mount);
   if (!fs.existsSync(folder) || ask('mountpoint', '-q', folder) !== undefined) return 0;
-  const listing = ask(
-    'du',
-    '-sxc',
-    '--block-size=1',
-    '--',
-    folder,
-    realFolder(formerFolder(name, mount).files),
+  // du fails if a running application deletes a file meanwhile, and still prints the total.
+  const script = 'du -sxc --block-size=1 -- "$@" | tail -n 1';
+  const bytes = parseInt(
+    ask('sh', '-c', script, 'sh', folder, realFolder(formerFolder(name, mount).files)) ?? '',
   );
-  return Number(/(\d+)\t.*$/.exec(listing ?? '')?.[1] ?? 0);
+  if (Number.isNaN(bytes)) throw new SetupError(`cannot measure the files in ${folder}: try 'du -sx' there`);
+  return bytes;
 }
 
 /** What the first file system is to be a copy of, and the mode of its root. */
