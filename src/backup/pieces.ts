@@ -1,9 +1,10 @@
 /** Images are copied in pieces, several at a time, and zeros are left out. */
+import { HEAD_BYTES } from '../diagnosis/unfinished-restore';
 import { contiguousMemory } from '../system/huge-pages';
 import { type NbdPipeline, type Range } from './nbd-pipeline';
 
-/** Bytes. */
-export const PIECE = 1 << 20;
+/** Bytes. A restore marks the whole first piece as unfinished. */
+export const PIECE = HEAD_BYTES;
 export const ZEROS = Buffer.alloc(PIECE);
 /** Bytes under way, and requests: scattered blocks need many to keep a disk busy. */
 const [WINDOW_BYTES, WINDOW_PIECES] = [8 * PIECE, 256];

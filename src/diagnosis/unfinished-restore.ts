@@ -3,13 +3,12 @@
  * whatever is written there later ends it.
  */
 
-/** The first piece of a volume, as backups read and write it. */
-const PIECE = 1 << 20;
+export const HEAD_BYTES = 1 << 20;
 const MARK = 'udrbd: a restore of this volume has not finished\n';
 
 export function unfinishedHead(): Buffer {
-  const head = Buffer.alloc(PIECE);
-  head.write(MARK, PIECE - MARK.length, 'latin1');
+  const head = Buffer.alloc(HEAD_BYTES);
+  head.write(MARK, HEAD_BYTES - MARK.length, 'latin1');
   return head;
 }
 
@@ -20,7 +19,7 @@ export const printMarkCommand = (device: string): [string, ...string[]] => [
   'dd',
   `if=${device}`,
   'bs=1',
-  `skip=${PIECE - MARK.length}`,
+  `skip=${HEAD_BYTES - MARK.length}`,
   `count=${MARK.length}`,
   'status=none',
 ];
