@@ -44,10 +44,10 @@ withQemu(
     await fill(1, 8);
     await point('first', everything);
     const events: readonly (readonly [() => Promise<unknown>, RegExp])[] = [
-      [resync, /16 KiB changed since the last backup, of 16 KiB read/],
-      [() => succeeds('beta', 'drbdd --reload'), /8 KiB changed since the last backup, of 8 KiB read/],
-      [crash, /16 KiB changed since the last backup, of [1-4] MiB read/],
-      [powerCut, /16 KiB changed since the last backup, of [1-9] MiB read/],
+      [resync, /16 KiB changed since the last backup; 16 KiB had to be read/],
+      [() => succeeds('beta', 'drbdd --reload'), /8 KiB changed since the last backup; 8 KiB had to be read/],
+      [crash, /16 KiB changed since the last backup; [1-4] MiB had to be read/],
+      [powerCut, /16 KiB changed since the last backup; [1-9] MiB had to be read/],
     ];
     for (const [index, [event, says]] of events.entries()) {
       await lab.fill('alpha', 600 + 2 * index, 20 + index);

@@ -35,7 +35,7 @@ test('a bookmark and a chain each see the changes since their own last point, al
   await lab.fill('alpha', 10, 1);
   await takeSnapshot('a1');
   await lab.fill('alpha', 20, 2);
-  await backUp(/16 KiB changed since the last backup, of 16 KiB read/);
+  await backUp(/16 KiB changed since the last backup; 16 KiB had to be read/);
   await succeeds('alpha', 'drbdd --reload');
   await lab.fill('alpha', 30, 3);
   await succeeds('alpha', 'drbdadm down r0 && drbdadm up r0');
@@ -54,5 +54,5 @@ test('a bookmark and a chain each see the changes since their own last point, al
   });
   await lab.drbdadm('alpha', 'cbt-stop', 'r0/0');
   expect(await lab.on('alpha', 'cbt-status', '0')).toBe('{\n  "state": "stopped"\n}\n');
-  await backUp(/8 KiB changed since the last backup, of 8 KiB read/);
+  await backUp(/8 KiB changed since the last backup; 8 KiB had to be read/);
 }, 240_000);

@@ -197,7 +197,10 @@ export class ToChain implements Destination {
     await flushed.close();
     sums.save();
     if (basis !== undefined)
-      say(2, `${name}: ${amount(sink.changed)} changed since the last backup, of ${amount(read)} read.`);
+      say(
+        2,
+        `${name}: ${amount(sink.changed)} changed since the last backup; ${amount(read)} had to be read.`,
+      );
     const link = {
       isFull: basis === undefined,
       checkpoint: this.checkpoint,
