@@ -143,6 +143,16 @@ test('drbd-reactor has to be 1.11 or newer', () => {
     expect(() => checkReactorVersion(`drbd-reactor ${version}`)).toThrow('1.11');
 });
 
+test('each apply names a file system that is smaller than its volume, and not mounted', () => {
+  const warningsAt = (fileSystemBytes: number) =>
+    planApply(
+      { ...three, mount: '/mnt' },
+      new Map(['a', 'b', 'c'].map((name) => [name, { ...good, fileSystemBytes }])),
+    ).warnings;
+  expect(warningsAt(GIB / 2)).toEqual([expect.stringContaining('Mount it and apply again')]);
+  expect(warningsAt(GIB)).toEqual([]);
+});
+
 test('a sparse file that is larger than its file system is warned of', () => {
   expect(sparseWarning(`${__dirname}/no/such.img`, 2 ** 50)).toContain('can grow by');
   expect([sparseWarning(`${__dirname}/such.img`, 4096), sparseWarning('/dev/none', 2 ** 50)]).toEqual([

@@ -108,6 +108,8 @@ export interface Survey {
   /** How large a device its disk holds once it is set up, and once its file has the new size. */
   readonly room?: { readonly now: number; readonly grown: number } | undefined;
   readonly fileSystem?: MountedFileSystem | undefined;
+  /** The size of the file system on its disk, if the resource has a mount point. */
+  readonly fileSystemBytes?: number | undefined;
   /** Some node within its reach is Primary. */
   readonly seesPrimary?: boolean;
   readonly needsFileSystem?: boolean;

@@ -256,16 +256,22 @@ function setUpSteps({ members, leavers }: Situation, leader: Node): PlannedStep[
 type Growth = Pick<ApplyPlan, 'lines' | 'warnings'> & { readonly steps: readonly PlannedStep[] };
 const NO_GROWTH: Growth = { lines: [], warnings: [], steps: [] };
 
-function fileSystemGrowth({ cluster, primary }: Situation, bytes: number, isResized: boolean): Growth {
+function fileSystemGrowth(
+  { cluster, members, primary }: Situation,
+  bytes: number,
+  isResized: boolean,
+): Growth {
   const found = primary?.fileSystem;
+  const isSmall = members.some(({ fileSystemBytes = Infinity }) => fileSystemBytes + SLACK <= bytes);
   if (primary === undefined || found === undefined)
     return {
       ...NO_GROWTH,
-      warnings: isResized
-        ? [
-            `${cluster.name} is not mounted, so what is on it does not grow. Mount it and apply again, or grow it yourself.`,
-          ]
-        : [],
+      warnings:
+        isResized || isSmall
+          ? [
+              `${cluster.name} is not mounted, so what is on it does not grow. Mount it and apply again, or grow it yourself.`,
+            ]
+          : [],
     };
   if (!isResized && found.bytes + SLACK > bytes) return NO_GROWTH;
   if (found.obstacle !== undefined) return { ...NO_GROWTH, warnings: [`${primary.name}: ${found.obstacle}`] };

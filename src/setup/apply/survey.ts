@@ -158,6 +158,8 @@ export async function survey(joining: Joining): Promise<Survey> {
     redundancy: state?.redundancy,
     room: roomOf(joining, disk),
     fileSystem: state?.isPrimary === true ? mountedFileSystem(joining, state.backingDevice) : undefined,
+    fileSystemBytes:
+      cluster.mount !== undefined && state?.hasGoodData === true ? disk.contents?.dataEnd : undefined,
     seesPrimary: state !== undefined && hasPrimary(state),
     needsFileSystem: lacksFileSystem,
     bytesToCopy: me.disk !== undefined && (!hasData || lacksFileSystem) ? bytesToCopy(cluster) : 0,
