@@ -15,6 +15,7 @@ import { syncState } from './sync-watch';
 const MAX_TIMEOUT = 300_000;
 /** What was waited for has not happened. The real tool has this code for its timeouts only. */
 const NOT_REACHED = 5;
+const UNKNOWN = 10;
 /** Milliseconds. A resync begins a moment after its cause, such as an attach. */
 const STUCK_PATIENCE = 3000;
 const LONGEST_PAUSE = 250;
@@ -264,6 +265,22 @@ async function untilInSync(
   }
 }
 
+const failure = (code: number): string => `(${code}) ${errorCodeText(code)}`;
+
+/** The real tool takes a wait for what does not exist for done, and whoever waits goes on as if it were in sync. */
+function unknownObject({ definition, context }: Invocation, resource?: ResourceSnapshot): string | undefined {
+  if (resource === undefined) return failure(ErrorCode.ResourceNotKnown);
+  if (definition.name.endsWith('-resource')) return undefined;
+  const invalid = (what: string): string =>
+    `${failure(ErrorCode.InvalidRequest)}\n${what}: 'drbdsetup status ${resource.name} --verbose' shows those that it has`;
+  const peer = resource.connections.find(({ peerNodeId }) => peerNodeId === context.peerNodeId);
+  if (peer === undefined) return invalid(`${resource.name} has no peer with node-id ${context.peerNodeId}`);
+  return definition.name.endsWith('-volume') &&
+    !peer.peerDevices.some(({ volume }) => volume === context.volume)
+    ? invalid(`${resource.name} has no volume ${context.volume}`)
+    : undefined;
+}
+
 export const wait: Command = async (invocation) => {
   const { io, context, rest } = invocation;
   readTimeouts(invocation);
@@ -271,13 +288,10 @@ export const wait: Command = async (invocation) => {
   const connections = io.connections ?? ownConnections(io.env);
   const connection = await connections.connect(false);
   const [resource] = connection === undefined ? [] : await connection.dump(context.resource);
-  if (resource === undefined) {
-    const code = ErrorCode.ResourceNotKnown;
-    io.stderr(`${context.objectName}: Failure: (${code}) ${errorCodeText(code)}\n`);
-  }
-  if (connection === undefined || resource === undefined) {
+  const unknown = unknownObject(invocation, resource);
+  if (connection === undefined || resource === undefined || unknown !== undefined) {
     connection?.close();
-    return 0;
+    throw new CommandExit(UNKNOWN, `${context.objectName}: Failure: ${unknown}\n`);
   }
   const { peers, timeouts } = await choose(invocation, connection, resource);
   const waited = peers.filter((peer) => concerns(invocation, peer));

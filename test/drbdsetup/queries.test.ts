@@ -51,7 +51,7 @@ describe('a host without daemon', () => {
     [['secondary', 'r0'], 0, '', ''],
     [['disconnect', 'r0', '1'], 0, '', ''],
     [['detach', '0'], 0, '', ''],
-    [['wait-connect-resource', 'r0'], 0, '', 'r0: Failure: (158) Unknown resource\n'],
+    [['wait-connect-resource', 'r0'], 10, '', 'r0: Failure: (158) Unknown resource\n'],
   ])('%j', async (argv, exit, stdout, stderr) => {
     expect(await new FakeEngine().run(argv, nobody)).toEqual({ exit, stdout, stderr });
   });

@@ -106,6 +106,18 @@ describe('wait-connect and wait-sync', () => {
     expect(await waits(engine, [command, 'r0', ...args, ...quiet], patience)).toBe(outcome);
   });
 
+  it.each([
+    ['wait-sync-resource r9', 'Failure: (158) Unknown resource'],
+    ['wait-sync-connection r0 5', 'r0 has no peer with node-id 5'],
+    ['wait-connect-connection r0 5', 'r0 has no peer with node-id 5'],
+    ['wait-sync-volume r0 5 0', 'r0 has no peer with node-id 5'],
+    ['wait-sync-volume r0 1 7', 'r0 has no volume 7'],
+    ['wait-connect-volume r0 1 7', 'r0 has no volume 7'],
+  ])('%s fails, because there is nothing of that name to wait for', async (command, says) => {
+    const { exit, stderr } = await engineWith().run(command.split(' '));
+    expect([exit, stderr]).toEqual([10, expect.stringContaining(says)]);
+  });
+
   it('does not read the state of all resources when its own peers are there', async () => {
     const engine = engineWith(ConnectionState.Connected, { ...offline, peer_repl_state: SyncSource });
     engine.live = [[1, replication(1, 0, SyncSource)]];

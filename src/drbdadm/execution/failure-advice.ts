@@ -6,7 +6,6 @@ import { type TextOutput } from '../text-output';
 
 type World = Parameters<typeof runInProcess>[3];
 
-const unknownResource = /Failure: \(158\)/;
 const notUp = /Failure: \(158\)|^\S+: (No such|Unknown) resource$/m;
 const unknownMinor = /Failure: \(127\)/;
 const noMetaData = /^No valid meta data found$/m;
@@ -90,13 +89,6 @@ async function holdsV08(
   return /"looks_like": *"v08"/.test((await runInProcess(tool, { ...call, words }, quiet, world)).output);
 }
 
-/** drbdsetup takes a wait for what does not run for done; whoever waits goes on as if it were connected. */
-function isVainWait(call: BackEndCall, complaint: string): boolean {
-  return /^wait-(connect|sync)-/.test(call.words[0] ?? '') && unknownResource.test(complaint);
-}
-
-const NOT_UP = 10;
-
 /** Runs one of our own tools, and says more where it fails; `advises`: that is wanted. */
 export async function runAdvised(
   tool: InProcessTool,
@@ -119,12 +111,12 @@ export async function runAdvised(
     settings.output === undefined
       ? await runInProcess(tool, call, settings, { ...world, ...heard })
       : await runInProcess(tool, call, { ...settings, output: heard }, world);
-  const code = result.code === 0 && isVainWait(call, complaint) ? NOT_UP : result.code;
+  const { code } = result;
   if (code === 0 && call.words[0] === 'new-minor' && complaint.includes(NOT_CREATED))
     return { ...result, isIncomplete: true };
-  if (code === 0 || !advises) return { ...result, code };
+  if (code === 0 || !advises) return result;
   const isV08 = foundNoMetaData(call.tool, complaint, code) && (await holdsV08(tool, call, settings, world));
   const advice = isV08 ? conversionAdvice(call.resource) : failureAdvice(call, complaint, code);
   if (advice !== undefined) output.stderr(`  ${advice}\n`);
-  return { ...result, code };
+  return result;
 }
