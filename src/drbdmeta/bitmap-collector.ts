@@ -95,6 +95,25 @@ export class BitmapCollector {
     }
   }
 
+  /** Reads the words that the dump has for a slot of the disk, by rising rows. Undefined if it has no such slot. */
+  wordsOf(slot: number): ((row: number) => number) | undefined {
+    const source = this.plan.kept[slot];
+    if (source === undefined) return undefined;
+    this.endSegment();
+    const next = this.store.cursor(source);
+    const words = new Uint32Array(this.words.length);
+    let end = 0;
+    return (row) => {
+      for (; end <= row; end += words.length) {
+        const segment = next();
+        words.fill(0);
+        if (segment?.words === undefined) words.fill(segment?.value ?? 0, 0, segment?.length);
+        else words.set(segment.words);
+      }
+      return words[row % words.length] ?? 0;
+    };
+  }
+
   private fillAddedSlots(rows: Uint32Array): void {
     const { kept, dayZero } = this.plan;
     if (kept.length === this.maxPeers) return;

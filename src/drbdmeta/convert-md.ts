@@ -7,7 +7,7 @@ import { invalidated, trackedSlot } from '../metadata/bookmark';
 import { convertRecord } from '../metadata/format-conversion';
 import { encodeRecord, type Format, type MetaRecord } from '../metadata/meta-record';
 import { ownerOf } from '../metadata/slot-owners';
-import { DEFAULT_BYTES_PER_BIT, DeviceFlag, PeerFlag } from '../metadata/superblock-flags';
+import { DEFAULT_BYTES_PER_BIT, DeviceFlag, hasLogToApply, PeerFlag } from '../metadata/superblock-flags';
 import { dirtySlots } from './bitmap-rows';
 import { initializeBitmap } from './initialize-bitmap';
 import { layoutOf, type MetaData } from './open-meta-data';
@@ -121,7 +121,7 @@ export function withNewLog(
   });
   tool.io.stderr(`re-creating the activity log with ${log}\n`);
   // The extents of a log that was not applied are out of sync too.
-  const losesLog = (record.flags & (DeviceFlag.PRIMARY_IND | DeviceFlag.AL_CLEAN)) === DeviceFlag.PRIMARY_IND;
+  const losesLog = hasLogToApply(record.flags);
   const asks = tool.options.initializeBitmap === undefined && plan.bitmap !== 'set-all';
   const isOutOfSync =
     asks && (losesLog || (plan.bitmap === 'skip' && dirtySlots(oldBitmap(tool, md, plan.from)).size > 0));

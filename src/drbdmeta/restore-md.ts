@@ -29,6 +29,7 @@ import { confirm, refuse, type Tool } from './tool';
 import { usedBytes } from './bitmap-rows';
 import { counted, requireFixedGeometry, requireRoomForData } from './room-for-data';
 import { planSlots } from './slot-plan';
+import { refuseStaleDump } from './stale-dump';
 
 const READ_PIECE = 1 << 20;
 
@@ -78,8 +79,7 @@ function unopenedUsable(tool: Tool, record: Readonly<MetaRecord>): number {
 }
 
 function restore(tool: Tool, md: MetaData, pull: () => string | undefined): number {
-  // After a resize the old superblock is not where the new one goes.
-  const oldPlace = md.layout.superblockByte;
+  const inPlace = { ...md };
   let collector: BitmapCollector | undefined;
   try {
     parse(pull, {
@@ -89,7 +89,9 @@ function restore(tool: Tool, md: MetaData, pull: () => string | undefined): numb
       run: (slot, count, high, low) => collector?.run(slot, count, high, low),
       bitmapsRead: () => announceTruncation(tool, md, collector),
     });
-    if (md.found !== 'none') invalidateBefore(md, oldPlace);
+    if (collector !== undefined) refuseStaleDump(inPlace, md.record, collector);
+    // After a resize the old superblock is not where the new one goes.
+    if (md.found !== 'none') invalidateBefore(md, inPlace.layout.superblockByte);
     return write(tool, md, collector);
   } finally {
     collector?.close();

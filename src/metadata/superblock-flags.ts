@@ -66,3 +66,7 @@ export const PeerFlag = {
 export const Feature = { DIVERGENCE_BITMAP: 1n, BITMAP_AUTHORITATIVE: 2n, BOOKMARK: 4n } as const;
 /** drbdmeta keeps all three, since nothing that it does makes one untrue. The engine keeps only BOOKMARK. */
 export const KNOWN_FEATURES = 7n;
+
+/** After a Primary's crash, only the activity log knows of its last writes, until `apply-al`. */
+export const hasLogToApply = (flags: number): boolean =>
+  (flags & (DeviceFlag.PRIMARY_IND | DeviceFlag.AL_CLEAN)) === DeviceFlag.PRIMARY_IND;

@@ -257,6 +257,9 @@ async function dumpAndRestore(
   if (geometry.format === 'v07') return;
   const dump = await pair.both(['dump-md']);
   fs.writeFileSync(scratch.file('dump.txt'), dump.stdout, 'latin1');
+  await pair.both(['restore-md', 'dump.txt']);
+  // Unlike the reference, we let a dump erase bits only if it is of another disk (stale-dump.test.ts).
+  await pair.both(['write-dev-uuid', '1']);
   pair.patch(pair.layout.bitmapByte, randomBitmap(random, 4096));
   await pair.both(['restore-md', 'dump.txt']);
   await pair.both(['verify-dump', 'dump.txt']);

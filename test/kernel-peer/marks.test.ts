@@ -92,6 +92,7 @@ async function forgetOurMarks(): Promise<void> {
   );
   // What a verify has found is among udrbd's own records, which a dump keeps in comments.
   fs.writeFileSync(file, clean.replace(/^# udrbd-bytes .*\n/gm, ''));
+  await ours.ask('drbdmeta', '--force', ...words, 'wipe-md');
   const { status, stderr } = await ours.ask('drbdmeta', '--force', ...words, 'restore-md', file);
   if (status !== 0) throw new Error(`restore-md: ${status} ${stderr}`);
 }
