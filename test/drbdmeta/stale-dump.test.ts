@@ -13,7 +13,7 @@ const restore = (dump: string, ...options: string[]) => {
 };
 
 const GIB = 2 ** 30;
-/** 64 bits each. The bitmap is read and collected in several pieces. */
+/** 64 bits each. The bitmap is read in several pieces, and with 31 slots the dump is collected in several. */
 const WORDS = 300_000;
 const [NONE, OLD, NEW] = ['0x0000000000000000', '0x1111111111111110', '0x2222222222222220'];
 
@@ -74,14 +74,14 @@ test.each<[string, State, State, string]>([
   await putInPlace(now);
   const refusal = { status: 10, changes: 0, stderr: expect.stringContaining(reason) };
   expect(await restore(dumpOf(then))).toMatchObject(refusal);
-  expect(await restore(dumpOf(then), '--max-peers=4')).toMatchObject(refusal);
+  expect(await restore(dumpOf(then), '--max-peers=31')).toMatchObject(refusal);
   await drbdmeta('wipe-md');
   expect(await restore(dumpOf(then))).toMatchObject({ status: 0 });
 });
 
 test.each<[string, State, string[]]>([
   ['the present dump', peerAway, []],
-  ['the present dump, with more slots', peerAway, ['--max-peers=5']],
+  ['the present dump, with more slots', peerAway, ['--max-peers=31']],
   ["the present dump, with only the peer's slot", peerAway, ['--max-peers=1']],
   ['a dump with more bits', { ...peerAway, marks: [late, [late[0], 0b111]] }, []],
   ['a dump with a UUID that was set by hand', { ...peerAway, current: '0x3333333333333330' }, []],
