@@ -85,11 +85,20 @@ export function openBacking(
     const bytes = new Uint8Array(SUPERBLOCK_BYTES);
     const onDiskDone: Done = (error) => {
       if (error !== 0) return fail({ code: ErrorCode.MetaIo });
-      const result = check(owner, request, { dataDisk, metaDisk, superblock: decodeSuperblock09(bytes) }, at);
+      const superblock = decodeSuperblock09(bytes);
+      const result = check(owner, request, { dataDisk, metaDisk, superblock }, at);
       if (result instanceof BackingDevice) waiter.onBackingOpened(result);
-      else fail(result);
+      else if (owner.recovery === undefined || superblock.magic === MAGIC_09) fail(result);
+      else lookAtPresentEnd(dataDisk, metaDisk, result);
     };
     metaDisk.read(at, bytes, { onDiskDone });
+  };
+  /** The disk has the size that the last daemon recorded. If it has grown, that daemon may have moved the meta-data afterwards. */
+  const lookAtPresentEnd = (dataDisk: WatchedDisk, metaDisk: WatchedDisk, failure: AttachFailure): void => {
+    const recorded = metaDisk.size;
+    metaDisk.refreshSize({
+      onDiskDone: () => (metaDisk.size > recorded ? readSuperblock(dataDisk, metaDisk) : fail(failure)),
+    });
   };
   open(dataPath, `minor ${minor}`, openCodes.data, (dataDisk) => {
     const isInternal = metaIndex === INDEX_INTERNAL || metaIndex === INDEX_V07_INTERNAL;

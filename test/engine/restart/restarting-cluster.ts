@@ -79,6 +79,20 @@ class Application {
 }
 
 /** `ended` once the users of the resource go on, get errors, or the reload is refused. */
+/** As in the daemon, the disk has its recorded size until the engine asks for the present one. */
+function openAsRecorded({ engine }: TestHost, record: ResourceRecord): void {
+  const { disks } = engine.ports;
+  const [recorded] = record.volumes.flatMap((volume) => volume.disks);
+  const open = disks.open.bind(disks);
+  disks.open = (path, claim, waiter) => {
+    disks.open = open;
+    open(path, claim, {
+      onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
+      onDiskOpened: (disk) => waiter.onDiskOpened(Object.assign(disk, { size: recorded?.size ?? disk.size })),
+    });
+  };
+}
+
 export interface Restart {
   ended?: 'resumed' | `refused: ${string}` | `failed: ${string}`;
 }
@@ -121,7 +135,7 @@ export class RestartingCluster extends QuorumCluster {
     for (const other of others) expect(contents.equals(other.contents())).toBe(true);
   }
 
-  private resourceOf(host: TestHost): Resource {
+  resourceOf(host: TestHost): Resource {
     const resource = host.engine.resources.get('r0');
     if (resource === undefined) throw new Error(`${host.name} is down`);
     return resource;
@@ -131,8 +145,7 @@ export class RestartingCluster extends QuorumCluster {
   }
 
   /** Returns what starts the next daemon. */
-  crashDaemon(host: TestHost): () => Restart {
-    const record = recordOf(this.resourceOf(host));
+  crashDaemon(host: TestHost, record = recordOf(this.resourceOf(host))): () => Restart {
     this.kill(host);
     return () => this.restart(host, record, 'crash', {});
   }
@@ -183,6 +196,7 @@ export class RestartingCluster extends QuorumCluster {
       });
     this.world.later(START, () => {
       host.startDaemon();
+      openAsRecorded(host, record);
       host.machine.input(() => {
         const resumption = new Resumption(host.engine, record, after);
         resumption.createObjects(() => setUp(resumption));
