@@ -98,7 +98,9 @@ const argv = (geometry: Geometry, ...words: string[]) => [
 async function runOn(image: Uint8Array, words: readonly string[], budget = Infinity): Promise<MemoryStore> {
   const store = new MemoryStore(image, budget);
   try {
-    await runHere(scratch, words, { openStore: () => store });
+    const { status, stderr } = await runHere(scratch, words, { openStore: () => store });
+    // A command that refuses writes nothing, and would pass every check.
+    if (budget === Infinity) expect({ words, status, stderr }).toMatchObject({ status: 0 });
   } catch (error) {
     if (!(error instanceof PowerCut)) throw error;
   }
@@ -139,14 +141,14 @@ const geometry: Geometry = {
 const layout = layoutFor(geometry);
 
 /** Meta data of a crashed primary with a random log and bitmap. */
-async function crashedImage(seed: number): Promise<Uint8Array> {
+async function crashedImage(seed: number, deviceUuid = 0x77n): Promise<Uint8Array> {
   const random = new Random(seed);
   const made = await runOn(new Uint8Array(geometry.deviceBytes), argv(geometry, 'create-md', '3'));
   const image = apply(made.image, made.writes);
   const sb = decodeSuperblock09(image.subarray(layout.superblockByte));
   sb.effectiveSize = layout.usableSectors;
   sb.currentUuid = 0x1234567890abcdefn;
-  sb.deviceUuid = 0x77n;
+  sb.deviceUuid = deviceUuid;
   sb.flags = DeviceFlag.CONSISTENT | DeviceFlag.PRIMARY_IND | DeviceFlag.WAS_UP_TO_DATE;
   image.set(encodeSuperblock09(sb), layout.superblockByte);
   image.set(randomActivityLog(random, geometry, 1), layout.alByte);
@@ -225,8 +227,8 @@ test('create-md over existing meta data leaves the old, none or the new', async 
 
 test('restore-md over existing meta data leaves the old, none or the new', async () => {
   const image = await crashedImage(8);
-  // Another bitmap than the one in place.
-  const other = await crashedImage(11);
+  // Of another disk, since a dump of this one with another bitmap would be refused as stale.
+  const other = await crashedImage(11, 0x78n);
   const clean = apply(other, (await runOn(other, argv(geometry, 'apply-al'))).writes);
   let dump = '';
   await runHere(scratch, argv(geometry, 'dump-md'), {
