@@ -39,7 +39,6 @@ const programs = {
   udrbd: 'src/udrbd/main.ts',
   'udrbd-node': 'src/kubernetes/main.ts',
   'drbd-module': 'src/lab/kernel-module/main.ts',
-  simulate: 'src/simulation/main.ts',
   'rehearse-worker': 'src/rehearse/play/worker.ts',
   explore: 'src/simulation/explorer/main.ts',
   search: 'src/simulation/search/main.ts',
@@ -136,15 +135,7 @@ async function build() {
         separate,
         koffiBundle,
         slimmer,
-        ...([
-          'drbdd',
-          'drbd-proxy',
-          'drbd-proxy-ctl',
-          'simulate',
-          'explore',
-          'search',
-          'rehearse-worker',
-        ].includes(name)
+        ...(['drbdd', 'drbd-proxy', 'drbd-proxy-ctl', 'explore', 'search', 'rehearse-worker'].includes(name)
           ? []
           : [builtins, lazyBuiltins]),
       ],

@@ -2,16 +2,17 @@
 // Is the checker awake? Each mutation is one deliberate bug in the engine; the simulation must find it. A mutation whose
 // text is not found exactly once is an error: the engine has changed and the list has to follow.
 //   node scripts/mutation-check.cjs [NAME...]
-const { spawn } = require('node:child_process');
 const fs = require('node:fs');
 const os = require('node:os');
 const path = require('node:path');
+const { promisify } = require('node:util');
 const esbuild = require('esbuild');
 
+const execFile = promisify(require('node:child_process').execFile);
 const root = path.dirname(__dirname);
 /** Else every third is planted, and those with a history. */
 const isRelease = process.env.UDRBD_RELEASE !== undefined;
-const SEEDS = 2000;
+const HISTORIES = 2000;
 /** Of one mutation: a loaded machine must not wait for ever. */
 const MINUTES = 5;
 
@@ -95,14 +96,14 @@ const mutations = [
     file: '../contract/quorum.ts',
     find: 'return Math.floor(voters / 2) + 1;',
     replace: 'return Math.floor(voters / 2);',
-    workload: 'quorum',
+    world: 'options',
   },
   {
     name: 'two-coordinators',
     file: 'twopc/participant.ts',
     find: 'if (local?.preparing) {',
     replace: 'if (local?.preparing && local.tid < 0) {',
-    workload: 'quorum',
+    world: 'options',
   },
   {
     name: 'resync-block-acknowledged-twice',
@@ -121,7 +122,7 @@ const mutations = [
     file: 'data/device-export.ts',
     find: 'if (resource.demotions > 0) {',
     replace: 'if (resource.demotions > 1) {',
-    workload: 'reopen',
+    world: 'reopening',
   },
 ];
 
@@ -151,7 +152,8 @@ function mutate(mutation) {
 }
 
 const PLAYER = {
-  contents: "export * from './parse-history'; export * from './play-history';",
+  contents:
+    "export * from './parse-history'; export * from './play-history'; export * from '../explorer/layouts';",
   resolveDir: path.join(root, 'src/simulation/history'),
 };
 
@@ -159,7 +161,7 @@ async function build(mutation, outfile, asPlayer = false) {
   const { plugin, wasDone } = mutation ? mutate(mutation) : { plugin: undefined, wasDone: () => true };
   await esbuild.build({
     absWorkingDir: root,
-    ...(asPlayer ? { stdin: PLAYER } : { entryPoints: ['src/simulation/main.ts'] }),
+    ...(asPlayer ? { stdin: PLAYER } : { entryPoints: ['src/simulation/search/main.ts'] }),
     outfile,
     bundle: true,
     platform: 'node',
@@ -172,46 +174,39 @@ async function build(mutation, outfile, asPlayer = false) {
   if (!wasDone()) throw new Error(`${mutation.name}: ${mutation.file} is not part of the engine`);
 }
 
-/** The first seed from `from` on that fails, undefined if none does. */
-function firstFailure(program, from, seeds, { workload = 'full', hosts = 2 }) {
-  const args = [program, '--first', '--from', String(from), '--seeds', String(seeds)];
-  const child = spawn(process.execPath, [...args, '--workload', workload, '--hosts', String(hosts)]);
-  let printed = '';
-  child.stdout.on('data', (bytes) => (printed += bytes));
-  return new Promise((resolve) => {
-    const timer = setTimeout(() => child.kill(), MINUTES * 60_000);
-    child.on('close', () => {
-      clearTimeout(timer);
-      const found = /^seed (\d+) FAILED: (.*)$/m.exec(printed);
-      resolve(found ? { seed: Number(found[1]), failure: found[2] } : undefined);
-    });
-  });
+/** What goes wrong in that history, with the mutation or without one. */
+async function play(mutation, program, history, layout) {
+  await build(mutation, program, true);
+  const { allLayouts, parseHistory, playHistory } = require(program);
+  const failure = playHistory(parseHistory([...(allLayouts.get(layout) ?? []), history].join(';')));
+  return failure?.startsWith('not reached') ? undefined : failure;
 }
 
-/** Seeds that fail without the mutation too are no finding. */
-async function find(program, sound, mutation) {
+/** The first history of the search that fails, undefined if none does. */
+async function search(program, mutation) {
   await build(mutation, program);
-  for (let from = 1; from <= SEEDS;) {
-    const found = await firstFailure(program, from, SEEDS - from + 1, mutation);
-    if (found === undefined) return undefined;
-    if ((await firstFailure(sound, found.seed, 1, mutation)) === undefined) return found;
-    from = found.seed + 1;
-  }
-  return undefined;
+  const limits = ['--first', '--seed', '1', '--histories', String(HISTORIES), '--shorten', '0'];
+  const words = [program, ...limits, '--world', mutation.world ?? 'defaults'];
+  const { stdout } = await execFile(process.execPath, words, { timeout: MINUTES * 60_000 }).catch(
+    (end) => end,
+  );
+  const [, failure, layout, history, count] =
+    /^FAILED (.*)$[^]*--layout (\S+) --play '(.*)'$[^]*: (\d+) histories/m.exec(stdout) ?? [];
+  return failure && { failure, layout, history, how: `history ${count} of the search` };
 }
 
-/** For a bug that random runs reach too rarely: its written history must pass without it, and fail the same checker with it. */
-async function findByHistory(program, mutation) {
-  const play = async (engine, file) => {
-    await build(engine, file, true);
-    const { parseHistory, playHistory } = require(file);
-    return playHistory(parseHistory(mutation.history));
-  };
-  const unmutated = await play(undefined, `${program}.sound.cjs`);
-  if (unmutated !== undefined)
-    throw new Error(`${mutation.name}: its history fails without it: ${unmutated}`);
-  const failure = await play(mutation, program);
-  return failure === undefined || failure.startsWith('not reached') ? undefined : { failure };
+/** For a bug that the search reaches too rarely. */
+async function playOwnHistory(program, mutation) {
+  const failure = await play(mutation, program, mutation.history);
+  return failure && { failure, history: mutation.history, how: 'its history' };
+}
+
+/** The history has to pass without the mutation. */
+async function find(program, mutation) {
+  const found = await (mutation.history ? playOwnHistory : search)(program, mutation);
+  const unmutated = found && (await play(undefined, `${program}.sound.cjs`, found.history, found.layout));
+  if (unmutated) throw new Error(`${mutation.name}: ${found.how} fails without it too: ${unmutated}`);
+  return found;
 }
 
 async function main() {
@@ -222,20 +217,15 @@ async function main() {
   const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'mutations-'));
   const queue = [...chosen];
   let missed = 0;
-  const sound = path.join(directory, 'sound.cjs');
-  await build(undefined, sound);
   const worker = async () => {
     for (let mutation = queue.shift(); mutation; mutation = queue.shift()) {
       const program = path.join(directory, `${mutation.name}.cjs`);
-      const found = await (mutation.history
-        ? findByHistory(program, mutation)
-        : find(program, sound, mutation));
-      const how = mutation.history ? 'its history' : `seed ${found?.seed}`;
-      if (found) console.log(`${mutation.name}: found by ${how}: ${found.failure.slice(0, 110)}`);
+      const found = await find(program, mutation);
+      if (found) console.log(`${mutation.name}: found by ${found.how}: ${found.failure.slice(0, 110)}`);
       else {
         missed++;
         console.log(
-          `${mutation.name}: NOT FOUND ${mutation.history ? 'by its history' : `in ${SEEDS} seeds or ${MINUTES} minutes`}`,
+          `${mutation.name}: NOT FOUND ${mutation.history ? 'by its history' : `in ${HISTORIES} histories or ${MINUTES} minutes`}`,
         );
       }
     }

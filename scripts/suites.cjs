@@ -121,7 +121,6 @@ const ONLY_IN_SUITES = [
   'test/upgrade/',
   'test/power-cuts/',
   'test/kubernetes/cluster/',
-  'test/simulation/(two-nodes|checker)',
 ];
 
 /** Their suites run these only with UDRBD_RELEASE, so CI does not. */
@@ -152,7 +151,6 @@ const ONLY_IN_RELEASE = [
   'test/kernel-peer/through-proxies',
   'test/rehearse/command',
   'test/shutdown/rpm',
-  'test/simulation/two-nodes',
   'test/slow/abandoned-suspend',
   'test/slow/adjust-connections',
   'test/slow/apply-during-upgrade',
@@ -247,9 +245,7 @@ const suites = {
   'many-faults': { what: 'the same with eight faults', ...search('--seconds 600 --faults 8 --operations 2'), release: clockless(10) },
   'short-faults': { what: 'the same with six faults that are over at once', ...search('--seconds 300 --short-faults --faults 6 --operations 2'), release: clockless(5) },
   splits: { what: 'the same with clusters that split and regroup', ...search('--seconds 300 --splits'), release: clockless(5) },
-  simulation: { what: 'the simulator, with fixed seeds', ...node('scripts/simulation-runs.cjs', passed('seeds')), ci: 'clockless', release: clockless(21) },
   explorer: { what: 'any two faults, and each single step', ...node('scripts/explorer-runs.cjs', EXPLORED), ci: 'clockless', release: clockless(22) },
-  seeds: { what: 'the simulator itself', ...tests('test/simulation/two-nodes', 'test/simulation/checker'), ci: 'rest', release: clockless(30) },
   mutation: { what: 'bugs planted in the engine are found', ...node('scripts/mutation-check.cjs', [/^(\d+) of \d+ mutations found/, 'bugs']), ci: 'rest', release: clockless(1) },
   rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'rest', release: clockless(1) },
   generated: { what: "generated configurations, against Debian's drbdadm", ...tests('test/conformance/drbdadm-generated'), ci: 'rest', release: onClock(2) },

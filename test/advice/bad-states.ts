@@ -1,7 +1,6 @@
 /** A healthy cluster of two to four hosts, and a seed's worth of faults and careless commands that bring it into a bad state. */
 import { DiskState, ReplicationState, Role } from '../../src/contract/states';
 import { Cluster } from '../../src/simulation/cluster/cluster';
-import { drbdEngine } from '../../src/simulation/cluster/drbd-engine';
 import { type Layout, layoutOf } from '../../src/simulation/cluster/layout';
 import { type RandomStream } from '../../src/simulation/world/random-stream';
 import { World } from '../../src/simulation/world/world';
@@ -63,7 +62,6 @@ export class TroubledCluster extends Cluster<SimulatedNode> {
     const random = world.random.split('troubles');
     const shape = given ?? randomShape(random);
     super(world, layoutFor(shape), {
-      makeEngine: drbdEngine,
       dataSectors: (BLOCKS * BLOCK) / 512,
       volumes: shape.volumes.length,
     });

@@ -10,6 +10,7 @@ import { type Host } from '../../src/engine/host';
 import { DeviceFlag } from '../../src/metadata/superblock-flags';
 import { type DiskOptions, type NetOptions, type ResourceOptions } from '../../src/options/option-values';
 import { type EnginePorts } from '../../src/engine/ports';
+import { handleRequest } from '../../src/engine/admin/handle-request';
 import { type Cluster } from '../../src/simulation/cluster/cluster';
 import { type NodeLayout } from '../../src/simulation/cluster/layout';
 import { Node } from '../../src/simulation/cluster/node';
@@ -115,7 +116,7 @@ export class SimulatedNode extends Node {
     const asked = this.wallClock;
     let reply: ControlReply | undefined;
     const answer = (given: ControlReply): void => journal.addRequest(request, (reply = given), asked);
-    this.machine.input(() => engine.request(request, answer));
+    this.machine.input(() => handleRequest(engine.host, request, answer));
     this.cluster.world.runUntil(() => reply !== undefined, 120_000, 5);
     return reply === undefined ? NaN : isSuccess(reply.code) ? 0 : reply.code;
   }

@@ -2,12 +2,11 @@ import { explore } from '../../src/simulation/explorer/explore';
 import { layouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory, printStep } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
-import { layoutOf } from '../../src/simulation/cluster/layout';
 import { deviceRequest } from '../../src/simulation/cluster/requests';
 import { playStep, withCluster } from '../../src/simulation/managed/play-managed';
 
 const exploreOneFault = (settings: string): ReturnType<typeof explore> =>
-  explore(layoutOf(parseHistory(settings).settings, 0), { faults: 1, placement: 'involved' });
+  explore(parseHistory(`${settings}; manager a`).layout, { faults: 1, placement: 'involved' });
 
 test('without quorum one cut link loses writes, and the printed history fails in the same way', () => {
   const settings = 'hosts 2; manager a';
@@ -26,7 +25,7 @@ test('a tiebreaker survives every single fault', () => {
 });
 
 test('a limited run says how many histories it has left', () => {
-  const layout = layoutOf(parseHistory('hosts 2; manager a').settings, 0);
+  const { layout } = parseHistory('hosts 2; manager a');
   const whole = explore(layout, { faults: 1, placement: 'none' });
   const part = explore(layout, { faults: 1, placement: 'none', histories: 2 });
   expect([whole.left, part.runs, part.left]).toEqual([0, 2, whole.runs - 2]);
@@ -61,8 +60,8 @@ test('an outage breaks the promise of availability only while a majority is well
   expect(play('three-disks-io-error', 'kill b; suspend-io a; resume-io a')).toBeUndefined();
 
   // a's I/O stops, and no operator has asked for that.
-  const { settings } = parseHistory(layouts.get('three-disks-io-error')?.join('; ') ?? '');
-  const cluster = withCluster({ ...layoutOf(settings), promisesAvailability: true }, (one) => {
+  const { layout } = parseHistory(layouts.get('three-disks-io-error')?.join('; ') ?? '');
+  const cluster = withCluster({ ...layout, promisesAvailability: true }, (one) => {
     one.nodes[0]?.ask(deviceRequest('suspend-io'));
     for (const step of parseHistory('kill b').steps) playStep(one, step);
   });
@@ -71,8 +70,8 @@ test('an outage breaks the promise of availability only while a majority is well
 
 test('a write that fewer disks have than the options ask for is found', () => {
   // b's disk keeps nothing, and does not say so.
-  const { settings } = parseHistory('hosts 2; quorum majority; quorum-minimum-redundancy 2');
-  const cluster = withCluster({ ...layoutOf(settings), promisesAvailability: true }, (one) => {
+  const { layout } = parseHistory('hosts 2; manager a; quorum majority; quorum-minimum-redundancy 2');
+  const cluster = withCluster({ ...layout, promisesAvailability: true }, (one) => {
     for (const { disk } of one.nodes.slice(1)) disk.medium.write = () => undefined;
     playStep(one, { verb: 'wait', words: [], pause: 100 });
   });

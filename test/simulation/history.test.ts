@@ -1,5 +1,6 @@
-import { parseHistory } from '../../src/simulation/history/parse-history';
+import { parseHistory, parseStep } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
+import { playStep, withCluster } from '../../src/simulation/managed/play-managed';
 import { findingOn } from './on-layout';
 
 const play = (...lines: string[]): string | undefined => playHistory(parseHistory(lines.join('\n')));
@@ -22,10 +23,39 @@ test.each([
 test('what was expected and is not so fails the history', () => {
   expect(play(...apart, 'expect a generation b same')).toBe('expected a generation b same, found other');
 });
+test('without a manager every completed write has to stay, unless the history names it', () => {
+  const powerCut = [
+    'protocol A',
+    'primary a',
+    'write a 1',
+    'hold a b,',
+    'write a 2, 5 ms',
+    'power-off a,',
+    'power-off b',
+  ];
+  expect(play(...powerCut)).toBe('a is UpToDate and lacks flushed write 1');
+  expect(play('may-lose 1 2', ...powerCut)).toBeUndefined();
+});
+test('a difference that no bitmap covers is found before anybody reads it', () => {
+  const { layout, steps } = parseHistory('primary a; write a 1; cut a b');
+  const { findings } = withCluster(layout, (cluster) => {
+    for (const step of steps) playStep(cluster, step);
+    cluster.nodes[1]?.disk.medium.writeNow(4096, new Uint8Array(4096));
+    playStep(cluster, parseStep('wait, 200 ms'));
+  });
+  expect(findings.map(({ text }) => text)).toEqual([
+    'block 1 differs between a and b, and no bitmap would tell them',
+  ]);
+});
+test('the trace follows a block', () => {
+  const trace: string[] = [];
+  playHistory(parseHistory(apart.join('\n')), (line) => trace.push(line), 1);
+  expect(trace.join('\n')).toMatch(/= a Primary UpToDate \| write 1 \|.*\*$/m);
+});
 test.each([
   ['primary c', "one of its hosts, not 'c'"],
-  ['promote a', 'one of write, read'],
-  ['write a one', "a number, not 'one'"],
+  ['jump a', 'one of up, connect'],
+  ['primary a; write a one', "a number, not 'one'"],
   ['wait, 5 s', 'after a comma'],
   ['wait, until change 0', 'with N from 1'],
   ['reaches a role Primary and a colour red', 'one of role'],

@@ -17,14 +17,13 @@ const isOption = (line: string): boolean =>
 const ofInit = [...layouts].filter(([name]) => !/-(linstor|both|two-copies)$/.test(name));
 
 test.each(ofInit)('%s has the options that init writes, and no others', (name, lines) => {
-  const { hosts, diskless } = parseHistory(lines.join('\n')).settings;
-  const nodes = Array.from({ length: hosts }, (_, id) => ({
+  const nodes = parseHistory(lines.join('\n')).layout.nodes.map(({ diskless }, id) => ({
     name: `n${id}`,
     id,
     address: `10.0.0.${id + 1}`,
     port: 7788,
     minor: 0,
-    disk: diskless.has(id) ? undefined : '/dev/sdb',
+    disk: diskless ? undefined : '/dev/sdb',
   }));
   const manager = name.endsWith('-io-error') ? 'reactor' : undefined;
   const notes = { revision: 1, size: 2 ** 30, mount: '/mnt', services: [], removed: [] };

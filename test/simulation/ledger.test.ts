@@ -1,7 +1,6 @@
-import { compareDisks, throwViolation } from '../../src/simulation/checker/compare-disks';
+import { compareDisks } from '../../src/simulation/checker/compare-disks';
 import { Ledger, type Write } from '../../src/simulation/checker/ledger';
 import { contentsOf, GARBAGE, taggedSectors, ZEROS } from '../../src/simulation/checker/tagged-sectors';
-import { layoutOf } from '../../src/simulation/cluster/layout';
 import { parseHistory } from '../../src/simulation/history/parse-history';
 import { withCluster } from '../../src/simulation/managed/play-managed';
 
@@ -54,10 +53,14 @@ test.each([
   ['where nobody wrote', 3, 'a and b are UpToDate and differ: sector 3 of volume 1'],
   ['in a flushed write', 8192 + 8, 'b is UpToDate and lacks flushed write 1: sector 8 holds garbage'],
 ])('a sector that is damaged %s is found', (_, sector, text) => {
-  const layout = { ...layoutOf(parseHistory('hosts 2').settings), volumes: 2 };
+  const { layout } = parseHistory('hosts 2; manager a; volumes 2');
   const cluster = withCluster(layout, () => undefined);
-  const compare = (): void => compareDisks(cluster, [cluster.ledger], throwViolation);
-  expect(compare).not.toThrow();
+  const found: string[] = [];
+  const compare = (): void =>
+    compareDisks(cluster, cluster.ledger, (_kind, what, where) => void found.push(`${what}: ${where}`));
+  compare();
+  expect(found).toEqual([]);
   cluster.nodes[1]?.disks[sector === 3 ? 1 : 0]?.medium.writeNow(sector * 512, new Uint8Array(512).fill(7));
-  expect(compare).toThrow(text);
+  compare();
+  expect(found[0]).toContain(text);
 });

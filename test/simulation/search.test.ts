@@ -1,8 +1,9 @@
-import { layouts } from '../../src/simulation/explorer/layouts';
+import { allLayouts, layouts } from '../../src/simulation/explorer/layouts';
 import { parseHistory } from '../../src/simulation/history/parse-history';
 import { playHistory } from '../../src/simulation/history/play-history';
-import { type Found, searchOne, shortened } from '../../src/simulation/search/search';
+import { drawInWorld, type Found, searchOne, shortened } from '../../src/simulation/search/search';
 import { shortenHistory } from '../../src/simulation/search/shorten-history';
+import { RandomStream } from '../../src/simulation/world/random-stream';
 
 const WITHOUT_QUORUM = ['hosts 2', 'manager a'];
 const options = {
@@ -35,6 +36,24 @@ test('the same seed draws the same histories', () => {
   expect(Array.from({ length: 30 }, (_, index) => searchOne(options, index)).filter((one) => !!one)).toEqual(
     found,
   );
+});
+
+test.each([
+  ['drbd84', 'Agreed network protocol version 101'],
+  ['congestion', '-> Ahead'],
+  ['fencing', 'peer was stonithed'],
+  ['reopening', 'auto-demote]'],
+] as const)("the world %s comes to '%s'", (world, text) => {
+  const logs = (index: number): boolean => {
+    const { layout, lines } = drawInWorld(options, world, RandomStream.fromSeed(index));
+    let has = false;
+    playHistory(
+      parseHistory([...(allLayouts.get(layout) ?? []), ...lines].join(';')),
+      (line) => (has ||= line.includes(text)),
+    );
+    return has;
+  };
+  expect(Array.from({ length: 12 }, (_, index) => index).some(logs)).toBe(true);
 });
 
 test('shortening keeps the steps, pauses and settings that the finding needs', () => {

@@ -39,8 +39,8 @@ async function mustEndAsRehearsed(name: Name, script: string): Promise<void> {
 /** As `--script` prints it, for a history that is chosen here: the numbers of cases change with the engine. */
 function scriptFor(name: Name, history: string): string {
   const subject = new Configuration(fileWith(configurations[name])).subject('r0');
-  const { steps, managed } = parseHistory(history);
-  const firstPrimary = managed?.firstPrimary ?? 0;
+  const { steps, layout } = parseHistory(history);
+  const { firstPrimary } = layout;
   const replay = jobs.replay({ ...subject.layout, firstPrimary }, steps);
   if (replay === undefined) throw new Error('the application does not start');
   const faults = faultCount(steps);

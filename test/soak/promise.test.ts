@@ -36,12 +36,12 @@ test.each(chosen)(
   '%s keeps the promise',
   async (name, lines) => {
     log(`${name}: seed ${SEED}, ${SECONDS} seconds`);
-    const { settings, managed } = parseHistory(lines.join('\n'));
+    const { nodes, firstPrimary } = parseHistory(lines.join('\n')).layout;
     const shape = { resources: 1, volumes: 1, options: optionsOf(name) };
     const cluster = await Cluster.create(
-      settings.hosts,
+      nodes.length,
       (hosts) => labConfiguration(hosts, shape),
-      settings.diskless.size,
+      nodes.filter(({ diskless }) => diskless).length,
     );
     const { lab } = cluster;
     const random = RandomStream.fromSeed(SEED).split(name);
@@ -51,7 +51,7 @@ test.each(chosen)(
         new Promoter(
           { ...around, random: random.split(host.name) },
           host,
-          index === managed?.firstPrimary ? 100 : 400 + 100 * index,
+          index === firstPrimary ? 100 : 400 + 100 * index,
         ),
     );
     const fullSyncs = new Set<string>();

@@ -1,6 +1,5 @@
 /** The disks of a healthy cluster have every flushed write, and are the same to the byte. */
 import { type Cluster } from '../cluster/cluster';
-import { Violation } from '../cluster/violation';
 import { type DiskMedium } from '../world/disk-medium';
 import { replicas } from './health';
 import { describeLack, type Ledger, missingBy } from './ledger';
@@ -8,10 +7,6 @@ import { sectorBytes } from './tagged-sectors';
 import { type Node } from '../cluster/node';
 
 type Report = (kind: 'lost-write' | 'disks-differ', text: string, where: string) => void;
-
-export const throwViolation: Report = (_, text, where) => {
-  throw new Violation(`${text}: ${where}`);
-};
 
 const pageBytes = 4096;
 const [left, right] = [new Uint8Array(pageBytes), new Uint8Array(pageBytes)];
@@ -38,13 +33,13 @@ function difference(
 
 export function compareDisks(
   cluster: Cluster,
-  ledgers: readonly Ledger[],
+  ledger: Ledger,
   report: Report,
   disks: readonly Node[] = replicas(cluster),
 ): void {
   const [first] = disks;
   for (const node of disks) {
-    const lacks = ledgers.flatMap((ledger) => ledger.lacksOn(node));
+    const lacks = ledger.lacksOn(node);
     if (lacks[0] !== undefined) {
       const text = `${node.letter} is UpToDate and lacks flushed write ${missingBy(lacks)[0]?.id}`;
       report('lost-write', text, describeLack(lacks[0]));

@@ -4,16 +4,17 @@
  * differ.
  */
 import { compareUuids, type ComparedNode } from '../../engine/handshake/compare-uuids';
-import { type CheckedCluster } from './checked-cluster';
-import { type CheckedNode } from './checked-node';
+import { type Cluster } from '../cluster/cluster';
+import { type Node } from '../cluster/node';
+import { type Ledger } from './ledger';
+import { sectorsPerBlock } from './tagged-sectors';
 import { type DiskClaims } from '../cluster/engine-view';
-import { Violation } from '../cluster/violation';
 import { lineageOf, relationTo, sameUuid } from '../../engine/model/lineage';
 
 const blockBytes = 4096;
 
 interface Side {
-  readonly node: CheckedNode;
+  readonly node: Node;
   readonly claims: DiskClaims;
 }
 /** One host's bitmap towards a node. */
@@ -70,15 +71,15 @@ function slotsThatStandIn({ claims }: Side, target: Side, nodeId: number): reado
     .map(({ bitmapIndex }) => ({ claims, index: bitmapIndex }));
 }
 
-function isSameOnBoth(one: CheckedNode, two: CheckedNode, block: number): boolean {
-  const read = ({ disk }: CheckedNode): Uint8Array => disk.medium.readNow(block * blockBytes, blockBytes);
+function isSameOnBoth(one: Node, two: Node, block: number): boolean {
+  const read = ({ disk }: Node): Uint8Array => disk.medium.readNow(block * blockBytes, blockBytes);
   return Buffer.compare(read(one), read(two)) === 0;
 }
 
-function checkPair(one: Side, two: Side, blocks: Iterable<number>): void {
+function uncoveredIn(one: Side, two: Side, blocks: readonly number[]): string | undefined {
   const slots = decidingSlots(one, two);
   // Who has no slot for the other sets all of it.
-  if (slots === undefined || slots.some(({ index }) => index < 0)) return;
+  if (slots === undefined || slots.some(({ index }) => index < 0)) return undefined;
   // What only one of them has is new storage for the other, all of which counts as different (engine.md 9.9).
   const common = Math.min(one.claims.size, two.claims.size);
   for (const block of blocks) {
@@ -86,18 +87,21 @@ function checkPair(one: Side, two: Side, blocks: Iterable<number>): void {
     if (slots.some(({ claims, index }) => claims.isSet(index, block))) continue;
     if (one.claims.isUndecided(block) || two.claims.isUndecided(block)) continue;
     if (isSameOnBoth(one.node, two.node, block)) continue;
-    const names = `${one.node.name} and ${two.node.name}`;
-    throw new Violation(`block ${block} differs between ${names}, and no bitmap would tell them`);
+    return `block ${block} differs between ${one.node.name} and ${two.node.name}, and no bitmap would tell them`;
   }
+  return undefined;
 }
 
-/** To be asked while nothing is on its way. */
-export function checkCoverage(cluster: CheckedCluster): void {
-  const { blocks } = cluster.ledger;
-  const sides: Side[] = [];
-  for (const node of cluster.nodes) {
+/** Of volume 0. To be asked while nothing is on its way. */
+export function uncoveredDifference({ nodesWithDisks }: Cluster, ledger: Ledger): string | undefined {
+  const blocks = [...ledger.blocks]
+    .map((block) => ledger.placeOf({ first: block * sectorsPerBlock, count: sectorsPerBlock }))
+    .flatMap(({ volume, offset }) => (volume === 0 ? offset / blockBytes : []));
+  const sides = nodesWithDisks.flatMap((node) => {
     const { claims } = node.disk;
-    if (claims !== undefined) sides.push({ node, claims });
-  }
-  for (const [i, one] of sides.entries()) for (const two of sides.slice(i + 1)) checkPair(one, two, blocks);
+    return claims === undefined ? [] : { node, claims };
+  });
+  return sides
+    .flatMap((one, index) => sides.slice(index + 1).map((two) => uncoveredIn(one, two, blocks)))
+    .find((text) => text !== undefined);
 }

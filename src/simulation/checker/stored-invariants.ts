@@ -14,7 +14,6 @@ import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
 import { missingBy, type When, type Write } from './ledger';
 import { sectorBytes, sectorsPerBlock } from './tagged-sectors';
-import { offsetOf, volumeOf } from '../managed/write-ledger';
 import { resourceName } from '../cluster/requests';
 import { isKnownAsSetBack } from './stored-stamps';
 import { isDay0 } from '../../engine/facts/node-data';
@@ -53,13 +52,13 @@ export function brokenBy(
     const asAcknowledged = disks.map((disk) =>
       isLost && excused.includes(disk.node) ? { ...disk, hasWrite: true } : disk,
     );
-    for (const behind of lacking.filter(({ node }) => !isKnownAsSetBack(node, volumeOf(write)))) {
+    for (const behind of lacking.filter(({ node }) => !isKnownAsSetBack(node, write.volume))) {
       const wrong =
-        takenForCurrent(primary, behind, asAcknowledged, isFlushed ? volumeOf(write) : undefined) ??
+        takenForCurrent(primary, behind, asAcknowledged, isFlushed ? write.volume : undefined) ??
         uncovered(behind, disks, write, when);
       if (wrong !== undefined) return `${behind.node.letter} lacks it, and ${wrong}`;
     }
-    return twoQuorums(primary, disks, volumeOf(write));
+    return twoQuorums(primary, disks, write.volume);
   };
   const wrong = broken();
   return wrong && `write ${write.id} ${isFlushed ? 'is flushed' : 'has completed'}, ${wrong}`;
@@ -67,7 +66,7 @@ export function brokenBy(
 
 const storedDisks = (any: ManagedNode, write: Write, when: When): Stored[] =>
   membersOf(any).flatMap((node) => {
-    const superblock = node.layout.diskless ? undefined : node.disks[volumeOf(write)]?.stored.superblock;
+    const superblock = node.layout.diskless ? undefined : node.disks[write.volume]?.stored.superblock;
     return superblock ? { node, superblock, hasWrite: node.holds(write, when) } : [];
   });
 
@@ -134,14 +133,14 @@ export const isConnected = (one: ManagedNode, two: ManagedNode): boolean =>
 function uncovered(behind: Stored, disks: readonly Stored[], write: Write, when: When): string | undefined {
   if (sameUuid(behind.superblock.currentUuid, UUID_JUST_CREATED)) return undefined;
   const blockOf = (first: number): number =>
-    Math.floor(offsetOf({ first, count: 1 }) / sectorBytes / sectorsPerBlock);
+    Math.floor((write.offset / sectorBytes + first - write.first) / sectorsPerBlock);
   const blocks = [
     ...new Set(behind.node.cluster.ledger.sectorsThatLack(behind.node, write, when).map(blockOf)),
   ];
   const unknownTo = (one: Stored, other: Stored, some: readonly number[]): readonly number[] => {
     const isBlank = other === behind && !saysUpToDate(behind) && isDay0(behind.superblock);
     const dayZero = isBlank ? behind.superblock.currentUuid : undefined;
-    const stored = one.node.disks[volumeOf(write)]?.stored;
+    const stored = one.node.disks[write.volume]?.stored;
     const bits = some.length > 0 ? stored?.areOutOfSync(other.node.nodeId, some, dayZero) : [];
     return some.filter((_, index) => bits?.[index] !== true);
   };
@@ -220,7 +219,7 @@ function blindVoters(
 
 /** This disk has just become UpToDate. */
 export function brokenByRaising(raised: ManagedNode): string | undefined {
-  const write = missingBy(raised.cluster.ledger.lacksOn(raised)).find((one) => volumeOf(one) === 0);
+  const write = missingBy(raised.cluster.ledger.lacksOn(raised)).find((one) => one.volume === 0);
   if (write === undefined || isKnownAsSetBack(raised, 0)) return undefined;
   const disks = storedDisks(raised, write, 'stored');
   const behind = disks.find(({ node }) => node === raised);

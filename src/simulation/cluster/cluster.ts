@@ -1,30 +1,17 @@
-/**
- * The simulated cluster: hosts with one resource, and the links between them. Its subclasses add who uses it and what is
- * checked: `CheckedCluster` and `FencedCluster` have a careful operator, `ManagedCluster` has a cluster manager.
- */
+/** The simulated cluster: hosts with one resource, and the links between them. `ManagedCluster` adds who uses it, and what is checked. */
 import { type RandomStream } from '../world/random-stream';
 import { type World } from '../world/world';
-import { type EngineFactory } from './engine-view';
-import { Histogram } from './histogram';
 import { type Layout } from './layout';
 import { type Node } from './node';
-import { Violation } from './violation';
 
 export interface Hardware {
-  readonly makeEngine: EngineFactory;
   readonly dataSectors: number;
   /** Default: 1. */
   readonly volumes?: number;
-  /** The disks hold different garbage at first, not zeros. */
-  readonly garbage?: boolean;
 }
-
-/** Simulated milliseconds in which a cluster without faults must have converged. */
-const PATIENCE = 120_000;
 
 export abstract class Cluster<N extends Node = Node> {
   abstract readonly nodes: readonly N[];
-  readonly histogram = new Histogram();
   readonly volumes: readonly number[];
   readonly garbage: RandomStream | undefined;
   /** Bytes. Beyond them the disks may differ, by `resize --assume-clean`. */
@@ -38,7 +25,7 @@ export abstract class Cluster<N extends Node = Node> {
     readonly hardware: Hardware,
   ) {
     this.volumes = Array.from({ length: hardware.volumes ?? 1 }, (_, volume) => volume);
-    this.garbage = hardware.garbage === true ? world.random.split('garbage') : undefined;
+    this.garbage = layout.hasGarbage === true ? world.random.split('garbage') : undefined;
   }
 
   get aliveNodes(): N[] {
@@ -86,13 +73,12 @@ export abstract class Cluster<N extends Node = Node> {
     this.world.network.heal(from.address, to.address);
   }
 
-  protected usualLag(_from: Node, _to: Node): number {
+  /** Sectors are tagged with their distance from the first one that an application writes to. */
+  get unwrittenSectors(): number {
     return 0;
   }
 
-  waitFor(what: string, condition: () => boolean, interval = 5): void {
-    if (this.world.runUntil(condition, PATIENCE, interval)) return;
-    const states = this.nodes.map((node) => node.describe()).join('; ');
-    throw new Violation(`still waiting for ${what} after ${PATIENCE / 1000} s: ${states}`);
+  protected usualLag(_from: Node, _to: Node): number {
+    return 0;
   }
 }

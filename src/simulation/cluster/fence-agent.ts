@@ -11,11 +11,10 @@ export class FenceAgent {
   /** Who may not be promoted, and the node that has asked for that. */
   readonly bans = new Map<Node, Node>();
 
-  /** `takes`: milliseconds of one call. */
-  constructor(
-    nodes: readonly Node[],
-    private readonly takes = () => 50,
-  ) {
+  /** Milliseconds of one call. */
+  takes = 50;
+
+  constructor(nodes: readonly Node[]) {
     for (const node of nodes) node.machine.helperScript = (call) => this.answer(node, call);
   }
 
@@ -29,7 +28,7 @@ export class FenceAgent {
   private answer(caller: Node, { command, environment }: HelperCall): HelperAnswer | undefined {
     const peer = caller.peers.find(({ nodeId }) => String(nodeId) === environment['DRBD_PEER_NODE_ID']);
     if (command !== 'fence-peer' || peer === undefined || !caller.layout.hasFenceHandler) return undefined;
-    return { exitCode: this.brokenAnswer ?? this.fence(caller, peer), takes: this.takes() };
+    return { exitCode: this.brokenAnswer ?? this.fence(caller, peer), takes: this.takes };
   }
 
   private fence(caller: Node, peer: Node): number {
@@ -37,7 +36,6 @@ export class FenceAgent {
     if (peer.isPrimary && !caller.isPrimary) return PEER_IS_PRIMARY;
     const shoots = caller.connectionTo(peer)?.net.fencing === 'resource-and-stonith';
     this.bans.set(peer, caller);
-    caller.cluster.histogram.count(shoots ? 'peer shot' : 'peer fenced');
     caller.cluster.world.later(0, () => {
       if (!peer.alive) return;
       if (shoots) peer.stop('power-lost');

@@ -8,7 +8,6 @@ import {
   resourceDefaults,
   type ResourceOptions,
 } from '../../options/option-values';
-import { type OptionGroup } from './option-groups';
 
 interface ConnectionLayout {
   /** Index into `Layout.nodes`. */
@@ -29,6 +28,20 @@ export interface Layout {
   readonly nodes: readonly NodeLayout[];
   /** Index of the node on which the application starts. */
   readonly firstPrimary: number;
+  /** There is no cluster manager and no workload: the history says who is Primary, and what is written. */
+  readonly isByHand?: boolean;
+  /** An administrator who looks at all nodes decides about promotions, and repairs what is left (managed/administrator.ts). */
+  readonly isCareful?: boolean;
+  /** The application runs on all nodes at once, as a cluster file system does. */
+  readonly isShared?: boolean;
+  /** The disks hold different garbage at first, and not zeros. */
+  readonly hasGarbage?: boolean;
+  /** The size of the device, in blocks of 4 KiB. */
+  readonly blocks?: number;
+  /** The highest version of the wire protocol that the nodes offer: 86 to 101 are DRBD 8.4's. */
+  readonly wire?: number;
+  /** By hand: the numbers of completed writes that were not flushed, and may be lost. */
+  readonly mayLose?: readonly number[];
   /** A managed cluster is also held to managed/availability.ts. */
   readonly promisesAvailability?: boolean;
   /** As in drbdd, a Primary waits a moment for a peer that may only be restarting. */
@@ -82,31 +95,18 @@ export type Load = Readonly<typeof DEFAULT_LOAD>;
 
 export const letterOf = (index: number): string => String.fromCharCode(97 + index);
 
-/** A cluster whose nodes all have the same options, and how it is used. */
+/** A cluster whose nodes all have the same options. */
 export interface ClusterSettings {
   readonly hosts: number;
-  /** Sectors of the device. */
-  readonly dataSectors: number;
-  /** The disks hold different garbage at first; else zeros, and the initial sync is skipped. */
-  readonly garbage: boolean;
-  /** Sectors that applications write to; few, so that writes meet. */
-  readonly hotSectors: readonly number[];
   readonly resource: ResourceOptions;
   readonly net: NetOptions;
   readonly disk: DiskOptions;
   readonly peerDevice: PeerDeviceOptions;
   /** Node ids of hosts that have no disk on purpose. */
   readonly diskless: ReadonlySet<number>;
-  /** Disks grow, and applications write to what is new. */
-  readonly grows: boolean;
-  /** Applications promote and demote by opening and closing alone, and are back at once now and then. */
-  readonly reopens: boolean;
 }
 
-export function layoutOf(
-  settings: Pick<ClusterSettings, 'hosts' | 'diskless' | OptionGroup>,
-  firstPrimary = 0,
-): Layout {
+export function layoutOf(settings: ClusterSettings, firstPrimary = 0): Layout {
   const ids = Array.from({ length: settings.hosts }, (_, id) => id);
   const connectionTo = (peer: number): ConnectionLayout => ({
     peer,

@@ -175,11 +175,9 @@ export class NodeDisk implements MetadataPlace {
 
   /** What drbdadm runs before an attach: `check-resize` and `apply-al`. */
   prepare(): void {
-    const { histogram } = this.node.cluster;
     const size = this.sizeOfMetadata;
-    if (size !== this.medium.size && followLastKnownSize(this, size)) histogram.count('meta-data moved');
+    if (size !== this.medium.size) followLastKnownSize(this, size);
     const applied = applyActivityLog(this);
     if ('defect' in applied) throw new Violation(`meta-data of ${this.node.name}: ${applied.defect}`);
-    if (applied.hotExtents.length > 0) histogram.count('activity log applied');
   }
 }

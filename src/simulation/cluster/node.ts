@@ -12,6 +12,9 @@ import {
   roleName,
 } from '../../contract/states';
 import { type ExportedDevice } from '../../engine/application-io';
+import { handleRequest } from '../../engine/admin/handle-request';
+import { createHost } from '../../engine/create-host';
+import { awaitPeer } from '../../engine/restart/await-peer';
 import { type Device } from '../../engine/model/objects';
 import { type PeerFault } from '../../engine/model/packet-handler';
 import { type EnginePorts } from '../../engine/ports';
@@ -19,7 +22,7 @@ import { logPrefix } from '../../engine/model/object-log';
 import { type NetworkLink } from '../world/network-link';
 import { type SimulatedHost, type StopKind } from '../world/simulated-host';
 import { type Cluster } from './cluster';
-import { type EngineView, type PeerView } from './engine-view';
+import { EngineView, type PeerView } from './engine-view';
 import { letterOf, type NodeLayout } from './layout';
 import { NodeDisk } from './node-disk';
 import { attachRequest, connectRequest, diskPath, forVolume, resourceName, toPeer } from './requests';
@@ -104,7 +107,7 @@ export abstract class Node {
   // --- what its engine says of volume 0
 
   get device(): Device | undefined {
-    return this.engine?.host?.minors.get(0);
+    return this.engine?.host.minors.get(0);
   }
 
   get isPrimary(): boolean {
@@ -180,7 +183,7 @@ export abstract class Node {
   /** The daemon runs, and has no resource. */
   boot(): void {
     const ports = this.withPorts(this.machine.start());
-    const listener = {
+    const exportListener = {
       onDeviceAppeared: (device: ExportedDevice) => void (this.exports[device.volume] = device),
       onDeviceResized: ignore,
       onDeviceGone: (device: ExportedDevice) => void (this.exports[device.volume] = undefined),
@@ -189,9 +192,17 @@ export abstract class Node {
       if (!this.tolerates(fault))
         throw new Violation(`a peer broke the protocol (${fault.kind}): ${logPrefix(fault.on)}${fault.text}`);
     };
-    this.machine.input(
-      () => (this.engine = this.cluster.hardware.makeEngine(ports, this.name, listener, onPeerFault)),
-    );
+    const { wire: protocolMax, awaitsRestarts, usesStamps } = this.cluster.layout;
+    const onPeerAway = awaitsRestarts === true ? awaitPeer : undefined;
+    const settings = {
+      nodeName: this.name,
+      protocolMax,
+      exportListener,
+      onPeerFault,
+      onPeerAway,
+      usesStamps,
+    };
+    this.machine.input(() => (this.engine = new EngineView(createHost(ports, settings))));
   }
 
   protected withPorts(ports: EnginePorts): EnginePorts {
@@ -257,18 +268,17 @@ export abstract class Node {
   }
 
   ask(request: ControlRequest, done: Done = ignore): void {
-    const { world, histogram } = this.cluster;
+    const { world } = this.cluster;
     const { command } = request;
     this.pending++;
     world.trace.line(() => `${this.name} request: ${command}`);
     const answered = (reply: ControlReply): void => {
       this.pending--;
-      histogram.count(`${command}: ${isSuccess(reply.code) ? 'done' : `code ${reply.code}`}`);
       world.trace.line(() => `${this.name} ${command} answered ${reply.code} ${reply.infoTexts.join(' ')}`);
       // The answer comes from within an input, and inputs do not nest.
       this.later(0.01, () => done(reply));
     };
-    this.machine.input(() => this.engine?.request(request, answered));
+    this.machine.input(() => this.engine && handleRequest(this.engine.host, request, answered));
   }
 
   /** One request after the other, until one is refused. */

@@ -44,7 +44,10 @@ function describePeer(node: Node, peer: Node, block: number): string {
 }
 export function contents(node: Node, block: number): string {
   if (node.layout.diskless) return 'no disk';
-  const first = block * sectorsPerBlock;
-  const bytes = node.disk.medium.readNow(first * sectorBytes, sectorsPerBlock * sectorBytes);
+  const bytes = node.disk.medium.readNow(
+    block * sectorsPerBlock * sectorBytes,
+    sectorsPerBlock * sectorBytes,
+  );
+  const first = block * sectorsPerBlock - node.cluster.unwrittenSectors;
   return [...new Set(contentsOf(bytes, first))].map(describeContent).join(', ');
 }

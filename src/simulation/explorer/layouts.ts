@@ -65,6 +65,17 @@ export const layouts: ReadonlyMap<string, readonly string[]> = new Map(
   ),
 );
 
+/** These, and some without quorum: with DRBD's defaults and a careful administrator, or with a manager that relies on fencing. */
+export const allLayouts: ReadonlyMap<string, readonly string[]> = new Map([
+  ...layouts,
+  ['two-defaults', ['hosts 2', 'manager a', 'careful']],
+  ['three-defaults', ['hosts 3', 'manager a', 'careful']],
+  ['four-defaults', ['hosts 4', 'manager a', 'careful']],
+  ['five-defaults', ['hosts 5', 'manager a', 'careful']],
+  ['two-stonith', ['hosts 2', 'manager a', 'fencing resource-and-stonith']],
+  ['three-stonith', ['hosts 3', 'manager a', 'fencing resource-and-stonith']],
+]);
+
 /** All but the nodes and the options of quorum. */
 const DETAILS =
   /^(protocol|shared-secret|cram-hmac-alg|verify-alg|disk-timeout|socket-check-timeout|auto-promote|await-restarts|promise)\b/;

@@ -1,11 +1,10 @@
 /** `npm run explore`: see docs/internals/simulation.md. */
 import { parseArgs } from 'node:util';
-import { layoutOf } from '../cluster/layout';
 import { choiceOf, numberOf, print, runCommand } from '../command-line';
 import { type History, parseHistory, printStep } from '../history/parse-history';
 import { playHistory } from '../history/play-history';
 import { explore, type Failure, PLACEMENTS } from './explore';
-import { layouts, promisedLayouts, withoutDetails } from './layouts';
+import { allLayouts as layouts, promisedLayouts, withoutDetails } from './layouts';
 
 const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [--steps N] [OPTION]...
        explore --layout NAME --play 'STEP; STEP; ...' [--trace]
@@ -23,7 +22,8 @@ const usage = `usage: explore [--layout NAME]... [--faults N] [--operations N] [
   --histories N   stop after so many for each layout, shortest first, and say how many were left
   --seed N        play histories of one length in a random order
   --all           print progress, and every failure when it is found, not only the shortest of each sort
-  --play STEPS    one history; --trace prints all that happens`;
+  --play STEPS    one history; --trace prints all that happens
+  --watch B       in the trace also what each disk has of block B, and where it is out of sync`;
 
 function readCommand() {
   const [text, flag] = [{ type: 'string' }, { type: 'boolean' }] as const;
@@ -36,6 +36,7 @@ function readCommand() {
       without: text,
       after: text,
       play: text,
+      watch: text,
       all: flag,
       'quorum-only': flag,
       trace: flag,
@@ -81,9 +82,8 @@ function search(
   history: History,
   { options, all }: Command,
 ): { counts: string; failures: Failure[] } {
-  const layout = history.managed ?? layoutOf(history.settings);
   const onFailure = (failure: Failure): unknown => all && printFailures(name, [failure]);
-  const { runs, states, left, failures } = explore(layout, {
+  const { runs, states, left, failures } = explore(history.layout, {
     ...options,
     after: history.steps,
     onFailure,
@@ -100,7 +100,7 @@ function main(command: Command): boolean {
   const { chosen, options, play, all, trace } = command;
   const passes = ([name, history]: [string, History]): boolean => {
     if (play !== undefined) {
-      const failure = playHistory(history, trace ? print : undefined);
+      const failure = playHistory(history, trace ? print : undefined, numberOf(command.watch, 0));
       print(failure ?? 'passed');
       return failure === undefined;
     }

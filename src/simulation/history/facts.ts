@@ -28,7 +28,7 @@ function lettersOf(voters: Voters): string {
 export const facts: Readonly<Record<string, Fact>> = {
   role: (node) => (node.isPrimary ? 'Primary' : 'Secondary'),
   disk: (node) => diskStateName(node.diskState),
-  quorum: (node) => (node.engine?.ioPolicy.hasQuorum ? 'yes' : 'no'),
+  quorum: (node) => (node.engine?.hasQuorum ? 'yes' : 'no'),
   // As stored: the disks, then after a plus the diskless nodes. Both sets, with a slash, during a change.
   voters: ({ machine }) => machine.votes.recall(resourceName, 0).membership.sets.map(lettersOf).join('/'),
   unanswered: (node) => String(node.inFlight),

@@ -27,24 +27,17 @@ export interface Step {
   readonly isOptional?: boolean;
 }
 export interface History {
-  readonly settings: ClusterSettings;
-  /** `manager a`: a cluster manager runs an application, at first on that host. */
-  readonly managed: Layout | undefined;
+  readonly layout: Layout;
   readonly steps: readonly Step[];
 }
 
 const plain: ClusterSettings = {
   hosts: 2,
-  dataSectors: 128,
-  garbage: false,
-  hotSectors: [0],
   resource: { 'auto-promote': false },
   net: { protocol: 'C', 'connect-int': 1, 'verify-alg': 'crc32c' },
   disk: { 'al-extents': 67 },
   peerDevice: { 'resync-rate': 20000, 'c-min-rate': 0 },
   diskless: new Set(),
-  grows: false,
-  reopens: false,
 };
 
 function activityLogFor({ scatter, cold }: Load = DEFAULT_LOAD): ClusterSettings['disk'] {
@@ -77,11 +70,15 @@ function loadOf(words: readonly string[]): Load {
   return { ...DEFAULT_LOAD, ...Object.fromEntries(entries) };
 }
 
-/** Those that only a history with `manager` has. */
-function managedSetting(line: string): Partial<Layout> | undefined {
+/** Those that are not in drbd.conf. */
+function extraSetting(line: string): Partial<Layout> | undefined {
   const [name, ...words] = line.split(' ');
   if (line === 'promise availability') return { promisesAvailability: true };
   if (line === 'promise data') return { promisesAvailability: false };
+  if (line === 'careful') return { isCareful: true };
+  if (line === 'shared') return { isShared: true };
+  if (line === 'garbage') return { hasGarbage: true };
+  if (name === 'may-lose') return { mayLose: words.map(Number) };
   if (line === 'thin') return { isThin: true };
   if (name === 'spares') return { spares: words.map((word) => nodeIdOf(word)) };
   if (/^changes (healthy|degraded)( init)?$/.test(line))
@@ -91,7 +88,7 @@ function managedSetting(line: string): Partial<Layout> | undefined {
   if (line === 'no-take-over') return { awaitsPrimary: true };
   if (line === 'stamps') return { usesStamps: true };
   if (line === 'await-restarts') return { awaitsRestarts: true };
-  if (/^(luck|volumes|slots) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
+  if (/^(luck|volumes|slots|blocks|wire) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
   return name === 'load' ? { load: loadOf(words) } : undefined;
 }
 
@@ -151,13 +148,13 @@ export function parseHistory(text: string): History {
   for (const whole of text.replace(/#.*/g, '').split(/[\n;]/)) {
     const line = whole.trim().replace(/\s+/g, ' ');
     if (line === '') continue;
-    const [changed, extra] = [withSetting(settings, line), managedSetting(line)];
+    const [changed, extra] = [withSetting(settings, line), extraSetting(line)];
     if (changed !== undefined) settings = changed;
     else if (line.startsWith('manager ')) manager = nodeIdOf(line.split(' ')[1]);
     else if (extra !== undefined) extras = { ...extras, ...extra };
     else steps.push(parseStep(line));
   }
   settings = { ...settings, disk: { ...settings.disk, ...activityLogFor(extras.load) } };
-  const managed = manager === undefined ? undefined : { ...layoutOf(settings, manager), ...extras };
-  return { settings, steps, managed };
+  const byHand = manager === undefined && { isByHand: true, isCareful: true };
+  return { layout: { ...layoutOf(settings, manager), ...byHand, ...extras }, steps };
 }

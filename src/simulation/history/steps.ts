@@ -149,6 +149,9 @@ const ofLinks = onHost({
     lag.data = milliseconds;
     args.cluster.world.later(milliseconds, () => void (lag.data = before));
   },
+  // Bytes per millisecond, and the latency.
+  narrow: (node, args) =>
+    void Object.assign(node.linkTo(args.host()), { rate: args.number(), latency: args.number() }),
   lag: (node, args) => {
     const { lag } = node.linkTo(args.host());
     const milliseconds = args.number();

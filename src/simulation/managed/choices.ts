@@ -62,7 +62,8 @@ export const canReplaceDisk = (node: ManagedNode): boolean =>
       peer.diskIsUpToDate &&
       !peer.hasBadDisk &&
       !node.cluster.isCut(node, peer) &&
-      !peer.machine.isFrozen,
+      !peer.machine.isFrozen &&
+      (node.cluster.layout.isCareful !== true || node.cluster.ledger.lacksOn(peer).length === 0),
   );
 
 /** With `linkByLink` each link comes back in a step of its own. */

@@ -4,7 +4,7 @@
  */
 import { ConnectionState } from '../../contract/states';
 import { type ManagedNode } from './managed-node';
-import { offsetOf, volumeOf, type Write } from './write-ledger';
+import { type Write } from './write-ledger';
 
 interface Copies {
   readonly primary: ManagedNode;
@@ -22,7 +22,7 @@ export class CopiesInFlight {
 
   diskWritten(node: ManagedNode, volume: number, offset: number, length: number): void {
     for (const [write, { holders }] of this.writes)
-      if (volumeOf(write) === volume && offset <= offsetOf(write) && offsetOf(write) < offset + length)
+      if (write.volume === volume && offset <= write.offset && write.offset < offset + length)
         holders.add(node);
   }
 

@@ -8,7 +8,10 @@ export function complaints(cluster: ManagedCluster): string[] {
     ...(application.isWaiting ? [`I/O hangs on ${letter}`] : []),
     ...(pending > 0 ? [`a command hangs on ${letter}`] : []),
   ]);
-  const service = nodes.some(({ application }) => application.isServing) ? [] : ['nobody serves'];
+  const service =
+    cluster.layout.isByHand === true || nodes.some(({ application }) => application.isServing)
+      ? []
+      : ['nobody serves'];
   const all = complaintsAbout(cluster, [...hanging, ...service]);
   // A slow verify may go on, but must hold up nothing else.
   return cluster.throttle === undefined ? all : all.filter((text) => !text.includes('stays Verify'));

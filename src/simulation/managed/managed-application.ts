@@ -4,10 +4,11 @@
  */
 import { type ExportedDevice, type IoWaiter, type Opener } from '../../engine/application-io';
 import { sectorBytes, sectorsPerBlock } from '../checker/tagged-sectors';
+import { Violation } from '../cluster/violation';
 import { type FindingKind } from './finding';
 import { type ManagedNode } from './managed-node';
 import { Bursts, Commits, type Requests, type Workload, type WriteKind } from './workloads';
-import { areaOf, offsetOf, type Range, volumeOf, type Write } from './write-ledger';
+import { areaOf, type Range, type Write } from './write-ledger';
 
 interface Request {
   readonly volume: number;
@@ -25,7 +26,7 @@ interface Session {
 }
 
 function sendWrite(kind: WriteKind, write: Write, opener: Opener, waiter: IoWaiter): void {
-  const [offset, length] = [offsetOf(write), write.count * sectorBytes];
+  const [offset, length] = [write.offset, write.count * sectorBytes];
   if (write.bytes !== undefined) opener.write(offset, write.bytes, kind === 'fua', waiter);
   else if (kind === 'discard') opener.discard(offset, length, waiter);
   else opener.zeroOut(offset, length, write.id % 2 === 0, waiter);
@@ -41,14 +42,21 @@ export class ManagedApplication implements Requests {
   private readonly requests = new Set<Request>();
   private isHeld = false;
   private isReading = false;
+  private afterLastRequest: (() => void) | undefined;
   private session = this.newSession(0);
 
   constructor(private readonly node: ManagedNode) {}
 
   private newSession(number: number): Session {
     const workload = (): Workload => {
-      const { load } = this.node.cluster.layout;
-      return load === undefined ? new Commits(this) : new Bursts(this, load, number);
+      const { load, isShared } = this.node.cluster.layout;
+      if (load === undefined) return new Commits(this);
+      // A cluster file system locks what it writes.
+      return new Bursts(
+        this,
+        isShared === true ? { ...load, overlaps: 0, scatter: 0, cold: 0 } : load,
+        number,
+      );
     };
     return {
       number,
@@ -57,6 +65,10 @@ export class ManagedApplication implements Requests {
     };
   }
 
+  /** It only makes the requests that the history names. */
+  private get isByHand(): boolean {
+    return this.node.cluster.layout.isByHand === true;
+  }
   get isRunning(): boolean {
     return this.isOpen && !this.hasFailed;
   }
@@ -86,10 +98,24 @@ export class ManagedApplication implements Requests {
     this.open(() => {
       this.isStarting = false;
       [this.isOpen, this.hasFailed] = [this.openers.length > 0, false];
-      if (this.isOpen) this.session = this.newSession(this.node.cluster.ledger.newSession());
+      if (this.isOpen) this.session = this.newSession(this.nextSession());
       this.read('lost-write', () => this.work('step'));
       done();
     });
+  }
+
+  /** A cluster file system is one application on all nodes. */
+  private nextSession(): number {
+    const { cluster, peers } = this.node;
+    const partner =
+      cluster.layout.isShared === true && peers.find(({ application }) => application.isRunning);
+    return partner ? partner.application.session.number : cluster.ledger.newSession();
+  }
+
+  /** What was not flushed before the error is promised no more. */
+  ignoreFailure(): void {
+    if (this.hasFailed) this.session = this.newSession(this.nextSession());
+    this.hasFailed = false;
   }
 
   /** All volumes, or none. */
@@ -113,6 +139,17 @@ export class ManagedApplication implements Requests {
   stop(): void {
     this.isOpen = false;
     this.closeDevice();
+  }
+
+  get isClosing(): boolean {
+    return this.afterLastRequest !== undefined;
+  }
+
+  stopWhenDone(stopped: () => void): void {
+    this.afterLastRequest = this.isWaiting ? stopped : undefined;
+    if (this.isWaiting) return;
+    this.stop();
+    if (this.node.alive) stopped();
   }
 
   closeDevice(): void {
@@ -145,7 +182,7 @@ export class ManagedApplication implements Requests {
   // --- its requests
 
   work(cause: 'step' | 'status'): void {
-    if (this.node.cluster.isIdle) return;
+    if (this.node.cluster.isIdle || this.isByHand) return;
     if (this.isRunning) this.session.workload.work(cause);
   }
 
@@ -158,7 +195,7 @@ export class ManagedApplication implements Requests {
 
   /** All that it writes to. `kind`: what it means if the data are old. */
   read(kind: FindingKind, then = (): void => undefined): void {
-    if (!this.isRunning || this.isReading) return;
+    if (!this.isRunning || this.isReading || this.isByHand) return;
     this.isReading = true;
     const next = (volume: number): void => {
       const ended = (ok: boolean): void => {
@@ -175,6 +212,7 @@ export class ManagedApplication implements Requests {
     const { cluster, letter } = this.node;
     const { number } = this.session;
     const bytes = new Uint8Array(range.count * sectorBytes);
+    const { volume, offset } = cluster.ledger.placeOf(range);
     const wrongIn = cluster.ledger.beginRead(range, number);
     const check = (): void => {
       const { missing, text } = wrongIn(bytes) ?? {};
@@ -186,8 +224,8 @@ export class ManagedApplication implements Requests {
       else if (text !== undefined) cluster.report('changed-read', `${letter} is Primary and reads ${text}`);
     };
     this.submit(
-      volumeOf(range),
-      (opener, waiter) => opener.read(offsetOf(range), bytes, waiter),
+      volume,
+      (opener, waiter) => opener.read(offset, bytes, waiter),
       (ok) => {
         if (ok && !this.hasFailed) check();
         done(ok);
@@ -203,9 +241,11 @@ export class ManagedApplication implements Requests {
     const { node, session } = this;
     const { cluster } = node;
     const write = cluster.ledger.issue(range, kind === 'zero-out' || kind === 'discard', session.number);
-    this.trace(() => `${kind} ${write.id} at ${offsetOf(write)}+${write.count * sectorBytes}`);
+    this.trace(() => `${kind} ${write.id} at ${write.offset}+${write.count * sectorBytes}`);
     const completed = cluster.watchWrite(node, write);
     const ended = (ok: boolean): void => {
+      // The buffer is the application's again: an engine that still uses it gets garbage.
+      write.bytes?.fill(0xee);
       this.trace(() => `${kind} ${write.id} ${ok ? 'has completed' : 'failed'}`);
       if (ok) {
         completed();
@@ -214,7 +254,7 @@ export class ManagedApplication implements Requests {
       }
       done(ok);
     };
-    this.submit(volumeOf(write), (opener, waiter) => sendWrite(kind, write, opener, waiter), ended);
+    this.submit(write.volume, (opener, waiter) => sendWrite(kind, write, opener, waiter), ended);
     return write;
   }
 
@@ -225,7 +265,7 @@ export class ManagedApplication implements Requests {
 
   flush(volume: number, done: Request['done']): void {
     const { node, session } = this;
-    const writes = session.unflushed.filter((write) => volumeOf(write) === volume);
+    const writes = session.unflushed.filter((write) => write.volume === volume);
     const ended = (ok: boolean): void => {
       this.trace(() => `flush of ${writes.map(({ id }) => id).join(' ')} ${ok ? 'has completed' : 'failed'}`);
       // As with fsync, the loss of cached writes is reported once: a flush that ends after that promises nothing.
@@ -258,10 +298,12 @@ export class ManagedApplication implements Requests {
     const opener = this.openers[request.volume];
     const end = (ok: boolean): void =>
       node.later(0, () => {
-        this.requests.delete(request);
+        if (!this.requests.delete(request))
+          throw new Violation(`a request on ${node.name} has completed twice`);
         if (!ok) this.hasFailed = true;
         if (!ok) node.cluster.requestFailed(node);
         request.done(ok);
+        if (this.afterLastRequest !== undefined) this.stopWhenDone(this.afterLastRequest);
         if (this.hasFailed) node.cluster.manager.lookAt(node);
       });
     if (opener === undefined) return end(false);

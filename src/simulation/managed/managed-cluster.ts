@@ -3,14 +3,12 @@
  * The application commits at each step, and whenever the status of its node changes.
  */
 import { DiskState } from '../../contract/states';
-import { awaitPeer } from '../../engine/restart/await-peer';
 import { Cluster } from '../cluster/cluster';
-import { engineSpeaking } from '../cluster/drbd-engine';
 import { FenceAgent } from '../cluster/fence-agent';
 import { type Node } from '../cluster/node';
 import { clearBitmapRequest, resourceOptionsRequest, roleRequest } from '../cluster/requests';
 import { withLetters } from '../history/arguments';
-import { sectorsPerBlock } from '../checker/tagged-sectors';
+import { sectorBytes, sectorsPerBlock } from '../checker/tagged-sectors';
 import { EvenStream, RandomStream } from '../world/random-stream';
 import { World } from '../world/world';
 import { Availability } from './availability';
@@ -20,7 +18,7 @@ import { DEFAULT_LOAD, isAsynchronous, type Layout, longestTimeout } from '../cl
 import { ManagedNode } from './managed-node';
 import { statusHash } from './node-status';
 import { Promoter } from './promoter';
-import { DEVICE_BLOCKS, newLedger, UNTOUCHED_BLOCKS, volumeOf, type Write } from './write-ledger';
+import { areaOf, deviceBlocks, newLedger, UNTOUCHED_BLOCKS, type Write } from './write-ledger';
 import { brokenBy, brokenByRaising } from '../checker/stored-invariants';
 import { ConfigFiles } from './config-files';
 
@@ -36,7 +34,7 @@ export interface Watcher {
 
 export class ManagedCluster extends Cluster<ManagedNode> {
   readonly nodes: readonly ManagedNode[];
-  readonly ledger = newLedger();
+  readonly ledger = newLedger(this.layout);
   readonly manager = new Promoter(this);
   readonly availability = new Availability(this);
   readonly files = new ConfigFiles(this);
@@ -51,6 +49,8 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   lastChanged: ManagedNode | undefined;
   changes = 0;
   lastRefusal = '';
+  /** A disk or a daemon has been held up on purpose. */
+  hasStalled = false;
   requestCount = 0;
   failedRequests = 0;
   completedWrites = 0;
@@ -67,11 +67,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     const luck = layout.luck === undefined ? new EvenStream() : RandomStream.fromSeed(layout.luck);
     super(new World(1, traceSink, luck), layout, {
       volumes: layout.volumes ?? 1,
-      makeEngine: engineSpeaking(undefined, {
-        onPeerAway: layout.awaitsRestarts === true ? awaitPeer : undefined,
-        usesStamps: layout.usesStamps,
-      }),
-      dataSectors: DEVICE_BLOCKS * sectorsPerBlock,
+      dataSectors: deviceBlocks(layout) * sectorsPerBlock,
     });
     this.patience = longestTimeout(layout);
     this.nodes = layout.nodes.map((node, index) => new ManagedNode(this, index, node));
@@ -90,8 +86,14 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     return super.nodesWithDisks.filter((node) => !this.files.isSpare(node));
   }
 
+  override get unwrittenSectors(): number {
+    return this.ledger.placeOf(areaOf(0)).offset / sectorBytes;
+  }
+
   protected override usualLag(from: Node, to: Node): number {
-    return (from.connectionTo(to)?.net.protocol ?? 'C') === 'C' ? 0 : ASYNCHRONOUS_LAG;
+    return (from.connectionTo(to)?.net.protocol ?? 'C') === 'C' || this.layout.isByHand === true
+      ? 0
+      : ASYNCHRONOUS_LAG;
   }
 
   /** Connected and in sync, with the application on the first Primary. False if it cannot run there. */
@@ -112,6 +114,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     if (layout.isThin !== true) this.declareUpToDate(source);
     if (!until(() => disks.every((node) => node.diskIsUpToDate))) return false;
     this.world.run(100);
+    if (layout.isByHand === true) return true;
     this.manager.promote(first);
     if (!until(() => first.application.isServing)) return false;
     this.world.run(1000);
@@ -124,7 +127,8 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   private declareUpToDate(source: ManagedNode): void {
     const disks = this.nodesWithDisks;
     // The disks are empty: no initial sync is needed, if the source can tell all of them so.
-    if (disks.length > 1 && disks.every((node) => node === source || source.peers.includes(node)))
+    const reachesAll = disks.every((node) => node === source || source.peers.includes(node));
+    if (disks.length > 1 && reachesAll && this.garbage === undefined)
       source.runAll(source.forAllVolumes([clearBitmapRequest]));
     else {
       const forced = [roleRequest('primary', true), roleRequest('secondary')];
@@ -139,7 +143,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
 
   /** Call the result when the write has completed. */
   watchWrite(node: ManagedNode, write: Write): () => void {
-    const cacheLosses = ({ disks }: ManagedNode): number => disks[volumeOf(write)]?.medium.cacheLosses ?? 0;
+    const cacheLosses = ({ disks }: ManagedNode): number => disks[write.volume]?.medium.cacheLosses ?? 0;
     const before = this.nodes.map(cacheLosses);
     this.copies.began(node, write);
     return () => {
@@ -182,6 +186,17 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     if (broken !== undefined) this.report('broken-invariant', broken);
   }
 
+  private checkRoles(node: ManagedNode): void {
+    const isRival = (peer: ManagedNode): boolean =>
+      peer.isPrimary &&
+      node.connectionTo(peer)?.net['allow-two-primaries'] !== true &&
+      node.seesInSync(peer) &&
+      peer.seesInSync(node);
+    const rival = node.isPrimary ? node.peers.find(isRival) : undefined;
+    if (rival !== undefined)
+      this.report('broken-invariant', `${node.letter} and ${rival.letter} are connected and both Primary`);
+  }
+
   requestFailed(node: ManagedNode): void {
     this.failedRequests++;
     this.availability.check(node, 'gets an I/O error');
@@ -206,6 +221,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
       for (const one of this.nodes)
         one.wasAway ||= this.manager.isOn && (one.hasCutLink || one.machine.isFrozen);
       this.checkRaised(node);
+      this.checkRoles(node);
       this.copies.statusChanged(node);
       this.watcher?.statusChanged(node);
       this.fenceAgent.liftBans();
@@ -219,6 +235,9 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     const { scatter, cold } = this.layout.load ?? DEFAULT_LOAD;
     if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
       this.report('split-brain', `${node.letter} logs: ${line}`);
+    // The last user has gone when such a demotion begins, and the next one waits.
+    else if (line.includes('Auto-demote failed: Device is held open'))
+      this.report('engine-error', `${node.letter} logs: ${line}`);
     else if (!node.mayGetFullSync && scatter + cold === 0 && (resyncBits(line) ?? 0) > UNTOUCHED_BLOCKS)
       this.report('full-sync', `${node.letter} is synced as a whole`);
   }

@@ -1,17 +1,22 @@
 /** One host of a managed cluster. */
 import { type ControlRequest } from '../../contract/requests';
 import { ConnectionState, DiskState } from '../../contract/states';
+import { type PeerFault } from '../../engine/model/packet-handler';
 import { type EnginePorts } from '../../engine/ports';
 import { peerDeviceDefaults } from '../../options/option-values';
 import { type Done, isDone, Node } from '../cluster/node';
+import { type NodeDisk } from '../cluster/node-disk';
 import { connectRequest, toPeer } from '../cluster/requests';
 import { type StopKind } from '../world/simulated-host';
 import { ManagedApplication } from './managed-application';
 import { type ManagedCluster } from './managed-cluster';
-import { AREA_SECTORS, areaOf, offsetOf } from './write-ledger';
+import { AREA_SECTORS, areaOf } from './write-ledger';
 import { type When, type Write } from '../checker/ledger';
 import { sectorBytes } from '../checker/tagged-sectors';
 import { type Resumption } from '../../engine/restart/resumption';
+
+/** Milliseconds for which a lost link may leave requests unanswered. */
+const AFTERMATH = 30_000;
 
 export class ManagedNode extends Node {
   declare readonly cluster: ManagedCluster;
@@ -47,9 +52,16 @@ export class ManagedNode extends Node {
     return this.disks.some(({ fails }) => fails);
   }
 
+  /** Its daemon or a disk takes seconds, or for ever. */
+  get isStalled(): boolean {
+    const stalls = ({ medium, faults }: NodeDisk): boolean =>
+      medium.hanging !== undefined || faults.slowest > 1000;
+    return this.machine.isFrozen || this.disks.some(stalls);
+  }
+
   /** What its disks hold where the application writes. */
   readWrittenArea(): Uint8Array {
-    const [offset, length] = [offsetOf(areaOf(0)), AREA_SECTORS * sectorBytes];
+    const [offset, length] = [this.cluster.ledger.placeOf(areaOf(0)).offset, AREA_SECTORS * sectorBytes];
     const area = new Uint8Array(this.disks.length * length);
     this.disks.forEach(({ medium }, volume) =>
       medium.visible.read(offset, area.subarray(volume * length, (volume + 1) * length)),
@@ -114,12 +126,19 @@ export class ManagedNode extends Node {
     return { ...ports, sharedMemory: { allocate, release: (minor) => void this.sharedMemory.delete(minor) } };
   }
 
+  /** A peer that answers pings and leaves a request unanswered is in a deadlock, unless a fault explains it. */
+  protected override tolerates(fault: PeerFault): boolean {
+    const { world, hasStalled } = this.cluster;
+    return super.tolerates(fault) && (hasStalled || world.now() - world.network.lastDisturbance <= AFTERMATH);
+  }
+
   get canCrash(): boolean {
     return this.isIdle || (this.resumption !== undefined && !this.machine.isFrozen);
   }
 
   override stop(kind: StopKind): void {
-    if (kind === 'power-lost') this.cluster.world.network.dropSentBy(this.address);
+    if (kind === 'power-lost' && this.cluster.layout.isByHand !== true)
+      this.cluster.world.network.dropSentBy(this.address);
     super.stop(kind);
   }
 
@@ -148,6 +167,8 @@ export class ManagedNode extends Node {
   }
 
   override ask(request: ControlRequest, done?: Done): void {
+    // The host may have stopped in the middle of the last thing that it was told.
+    if (!this.alive) return;
     if (request.command === 'invalidate') this.needsFullSync = true;
     if (request.command === 'invalidate-remote')
       for (const peer of this.peers) peer.needsFullSync ||= peer.nodeId === request.peerNodeId;

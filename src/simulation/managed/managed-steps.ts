@@ -1,6 +1,7 @@
-/** The steps of a history with `manager`. Roles and writes are the manager's business. */
+/** The steps that need to know of the application, or of what the operator has done so far. */
 import { type ControlRequest } from '../../contract/requests';
 import { checkVotes } from '../checker/rival-quorums';
+import { OPTION_GROUPS, type OptionGroup, optionValue } from '../cluster/option-groups';
 import { isDone } from '../cluster/node';
 import {
   connectRequest,
@@ -13,7 +14,7 @@ import {
   toPeer,
 } from '../cluster/requests';
 import { Violation } from '../cluster/violation';
-import { type Arguments } from '../history/arguments';
+import { type Arguments, BadStep } from '../history/arguments';
 import { noteMiss } from '../history/misses';
 import { commonSteps, onHost, type Steps } from '../history/steps';
 import { canBeAdded, canReplaceDisk } from './choices';
@@ -44,6 +45,22 @@ function adjust(node: ManagedNode): void {
   ]);
   const ofResource = resourceOptionsRequest({ 'peer-ack-delay': 50 });
   node.runAll([ofResource, ...(node.engine?.hasDisk ? [ofDisk] : []), ...ofPeers], () => node.adjust());
+}
+
+/** `set a NAME VALUE`: on this node alone, and until it restarts. */
+function set(node: ManagedNode, args: Arguments<ManagedCluster>): boolean | void {
+  const [name, text] = [args.word(), args.word()];
+  const group = OPTION_GROUPS.find((one) => optionValue(one, name, text) !== undefined);
+  if (group === undefined) throw new BadStep(args.step, 'an option of drbd.conf, and its value');
+  const change = { options: { [name]: optionValue(group, name, text) }, setDefaults: false };
+  const peers = node.peers.map(toPeer);
+  const requests: Record<OptionGroup, ControlRequest[]> = {
+    resource: [resourceOptionsRequest(change.options)],
+    disk: [{ command: 'disk-options', minor: 0, ...change }],
+    net: peers.map((peer) => ({ command: 'net-options', ...peer, ...change })),
+    peerDevice: peers.map((peer) => ({ command: 'peer-device-options', ...peer, volume: 0, ...change })),
+  };
+  return node.isIdle && node.runAll(node.forAllVolumes(requests[group]));
 }
 
 /** The others forget it only when it has left. */
@@ -153,6 +170,7 @@ export const managedSteps: Steps<ManagedCluster> = {
       node.isIdle && node.ask({ command: 'forget-peer', ...toPeer(args.host()) }),
     down: ifIdle(down),
     adjust: ifIdle(adjust),
+    set,
     remove: ifIdle(remove),
     replace: (node) => node.isIdle && canReplaceDisk(node) && replace(node),
     add: (node) => canBeAdded(node) && add(node),
@@ -166,7 +184,7 @@ export const managedSteps: Steps<ManagedCluster> = {
     },
     mend: (node) => {
       for (const disk of node.disks) disk.mend();
-      node.attachSoon();
+      if (node.cluster.layout.isByHand !== true) node.attachSoon();
     },
   }),
   // Ends when a write has completed and is not durable yet.
@@ -193,5 +211,6 @@ export const managedSteps: Steps<ManagedCluster> = {
     if (failedRequests > 0) throw new Violation(`expected no I/O error, found ${failedRequests}`);
   },
   'break-fencing': (args) => void (args.cluster.fenceAgent.brokenAnswer = args.number()),
+  'slow-fencing': (args) => void (args.cluster.fenceAgent.takes = args.number()),
   'mend-fencing': ({ cluster }) => void (cluster.fenceAgent.brokenAnswer = undefined),
 };

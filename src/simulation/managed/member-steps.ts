@@ -15,7 +15,7 @@ export function isDispensable(node: ManagedNode): boolean {
   const hasAll = (other: ManagedNode): boolean =>
     !other.disk.isShortened &&
     other.disks.every(({ stored }) => ((stored.superblock?.flags ?? 0) & DeviceFlag.CONSISTENT) !== 0) &&
-    (['stored', 'now'] as const).every((when) => ledger.lacksOn(other, undefined, when).length === 0);
+    (['stored', 'now'] as const).every((when) => ledger.lacksOn(other, when).length === 0);
   const stays = ({ index }: ManagedNode): boolean =>
     files.wanted === undefined || files.wanted.get(index) === true;
   return nodesWithDisks.some((other) => other !== node && stays(other) && hasAll(other));

@@ -1,5 +1,6 @@
 /** Steps that move the application on purpose: a switch-over, or the live migration of a virtual machine with two Primaries. */
 import { roleRequest } from '../cluster/requests';
+import { type Arguments } from '../history/arguments';
 import { onHost, type Steps } from '../history/steps';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
@@ -16,6 +17,8 @@ export const canBeSecondPrimary = (node: ManagedNode): boolean =>
   canSwitchTo(node) && !node.isPrimary && !node.cluster.nodes.some(({ isStandby }) => isStandby);
 export const canTakeOver = (node: ManagedNode): boolean =>
   canSwitchTo(node) && node.isStandby && node.isPrimary && serverOf(node.cluster) !== node;
+
+export const canReopen = (node: ManagedNode): boolean => serverOf(node.cluster) === node;
 
 /** The application finishes what it has begun. False if it does not, or its node fails meanwhile. */
 function drain(node: ManagedNode): boolean {
@@ -34,9 +37,20 @@ function switchOver(node: ManagedNode): boolean {
   const server = serverOf(node.cluster);
   if (server === undefined || !drain(server)) return false;
   manager.demote(server, () => {
-    if (node.isIdle) node.later(0, () => node.isIdle && manager.promote(node));
+    if (node.isIdle) node.later(0, () => manager.moveTo(node));
     manager.lookAt(server, BACK_OFF);
   });
+  return true;
+}
+
+/** With auto-promote: the next user comes while the demotion for the last one's sake may be under way. */
+function reopen(node: ManagedNode, args: Arguments): boolean {
+  const milliseconds = args.number();
+  if (!canReopen(node) || !drain(node)) return false;
+  node.application.stop();
+  if (!node.alive) return true;
+  node.pending++;
+  node.later(milliseconds, () => node.application.start(() => void node.pending--));
   return true;
 }
 
@@ -56,6 +70,8 @@ function handOver(node: ManagedNode): boolean {
 
 export const migrationSteps: Steps<ManagedCluster> = onHost<ManagedCluster>({
   'switch-over': switchOver,
+  reopen,
+  promote: (node) => !node.isPrimary && node.cluster.manager.moveTo(node),
   'second-primary': (node) => {
     if (!canBeSecondPrimary(node)) return false;
     node.isStandby = true;

@@ -12,11 +12,17 @@ import { packetCommands } from '../world/packet-lines';
 import { compareDisks } from '../checker/compare-disks';
 import { stalledFailOver } from './fail-over';
 import { complaints, hasThrottledResync } from './health';
+import { watchBlock } from '../cluster/watch-block';
 import { hangTimeout, type Layout } from '../cluster/layout';
 import { ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { managedSteps } from './managed-steps';
 import { possibleRepairs } from './choices';
+import { checkSettled } from '../checker/check-settled';
+import { uncoveredDifference } from '../checker/coverage';
+import { isHealthy } from '../checker/health';
+import { REMEDIES } from './administrator';
+import { demandCompletedWrites, stepsByHand } from './steps-by-hand';
 
 /** The packets of handshakes, UUID changes and two-phase commits, by command number. */
 const DECISIVE = new Set<number>(
@@ -30,6 +36,12 @@ const ROUNDS = 6;
 const EVENTS_A_SECOND = 100;
 /** On each node, for one request of the application. */
 const EVENTS_A_REQUEST = 20;
+
+/** Milliseconds in which hosts connect, sync and calm down, and no timeout runs out. */
+const PAUSE_BY_HAND = 4000;
+/** Milliseconds without a log line or a write to any disk. */
+const QUIET = 200;
+const STEPS_BY_HAND = { ...managedSteps, ...stepsByHand };
 
 /** Such a packet is about to arrive. `packet` counts them from 1 since the last step. */
 export interface Moment {
@@ -47,22 +59,38 @@ interface Interruptions {
 }
 
 export function playStep(cluster: ManagedCluster, step: Step, interruptions?: Interruptions): void {
-  const { world } = cluster;
   const { pause } = step;
-  if (perform(cluster, managedSteps, step)) cluster.availability.note(step);
+  const isByHand = cluster.layout.isByHand === true;
+  if (perform(cluster, isByHand ? STEPS_BY_HAND : managedSteps, step)) cluster.availability.note(step);
+  cluster.hasStalled ||= cluster.nodes.some(({ isStalled }) => isStalled);
   if (!onlyLooks(step.verb)) cluster.work();
   interruptions?.atOnce();
-  if (pause === 'settle') settle(cluster, interruptions?.atPacket);
+  if (pause === 'settle' && isByHand) letPass(cluster, PAUSE_BY_HAND);
+  else if (pause === 'settle') settle(cluster, interruptions?.atPacket);
   else if (typeof pause === 'number') {
-    if (pause > 0) world.run(pause);
+    if (pause > 0) letPass(cluster, pause);
   } else if (!awaitEvent(cluster, step, pause)) noteEndlessPause(cluster, step);
+}
+
+/** If nothing happens in the last of that time, all that the hosts remember of each other has to be true. */
+function letPass(cluster: ManagedCluster, milliseconds: number): void {
+  const { world, nodes, ledger } = cluster;
+  if (milliseconds < QUIET || cluster.layout.isCareful !== true) return world.run(milliseconds);
+  const changes = (): number =>
+    nodes.reduce((sum, { machine, disk }) => sum + machine.log.count + disk.medium.version, 0);
+  world.run(milliseconds - QUIET);
+  const before = changes();
+  world.run(QUIET);
+  const uncovered = changes() === before ? uncoveredDifference(cluster, ledger) : undefined;
+  if (uncovered !== undefined) cluster.report('broken-invariant', uncovered);
 }
 
 /** False if it does not come. */
 function awaitEvent(cluster: ManagedCluster, step: Step, pause: Extract<Pause, object>): boolean {
   if ('packet' in pause) return awaitPacket(new Arguments(cluster, step), pause);
   if ('of' in pause) return awaitCount(cluster, pause.of, pause.count);
-  return awaitCondition(cluster, step, pause.condition, ROUNDS * cluster.patience);
+  const patience = cluster.layout.isByHand === true ? PAUSE_BY_HAND : ROUNDS * cluster.patience;
+  return awaitCondition(cluster, step, pause.condition, patience);
 }
 
 function awaitPacket(args: Arguments<ManagedCluster>, { packet, only }: PacketPause): boolean {
@@ -139,7 +167,7 @@ function nudge(cluster: ManagedCluster): boolean {
     cluster.manager.lookAt(node);
     node.application.read('lost-write', () => node.application.work('status'));
   }
-  cluster.world.run(2000);
+  letPass(cluster, 2000);
   return cluster.lastChange >= began;
 }
 
@@ -157,7 +185,28 @@ function compareServingDisks(cluster: ManagedCluster): void {
     ? [disks]
     : disks.map((one) => [one]);
   for (const group of groups)
-    compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text), group);
+    compareDisks(cluster, cluster.ledger, (kind, text) => cluster.report(kind, text), group);
+}
+
+const isRepaired = (cluster: ManagedCluster): boolean =>
+  possibleRepairs(cluster).every(({ verb }) => verb === 'unthrottle') && !hasThrottledResync(cluster);
+
+/** The manager is stopped meanwhile, or it would undo a demotion at once. */
+function tryRemedies(cluster: ManagedCluster): void {
+  const { manager, world } = cluster;
+  if (!isRepaired(cluster) || complaints(cluster).length === 0) return;
+  const wasOn = manager.isOn;
+  manager.isOn = false;
+  for (const remedy of REMEDIES) {
+    if (!isRepaired(cluster) || (isHealthy(cluster) && !cluster.nodes.some(({ inFlight }) => inFlight > 0)))
+      break;
+    world.trace.line(() => `--- the administrator tries ${remedy.name}`);
+    remedy(cluster);
+    runUntilQuiet(cluster);
+  }
+  manager.isOn = wasOn;
+  nudge(cluster);
+  runUntilQuiet(cluster);
 }
 
 export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => void): void {
@@ -165,20 +214,20 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
   // The first request to a disk that hangs may come only now.
   if (nudge(cluster) || hasHangingDisk(cluster)) runUntilQuiet(cluster);
   cluster.availability.settled();
-  const isRepaired = (): boolean =>
-    possibleRepairs(cluster).every(({ verb }) => verb === 'unthrottle') && !hasThrottledResync(cluster);
   const whatIsWrong = (): string =>
-    isRepaired() ? complaints(cluster).slice(0, 4).join(', ') : (stalledFailOver(cluster) ?? '');
+    isRepaired(cluster) ? complaints(cluster).slice(0, 4).join(', ') : (stalledFailOver(cluster) ?? '');
   for (let round = 0; round < 2 && whatIsWrong() !== ''; round++) {
     nudge(cluster);
     runUntilQuiet(cluster);
   }
+  if (cluster.layout.isCareful === true) tryRemedies(cluster);
   if (whatIsWrong() !== '') {
     compareServingDisks(cluster);
     return cluster.report('needs-operator', whatIsWrong());
   }
-  if (!isRepaired()) return;
-  compareDisks(cluster, [cluster.ledger], (kind, text) => cluster.report(kind, text));
+  if (!isRepaired(cluster)) return;
+  compareDisks(cluster, cluster.ledger, (kind, text) => cluster.report(kind, text));
+  if (cluster.throttle === undefined) checkSettled(cluster);
   for (const node of cluster.nodes) node.needsFullSync = node.wasAway = false;
 }
 
@@ -216,14 +265,37 @@ export function repairAll(cluster: ManagedCluster, isSettled: boolean): void {
   }
 }
 
+/** All faults end at once. */
+function endByHand(cluster: ManagedCluster): void {
+  const { nodes, world, ledger } = cluster;
+  world.trace.line(() => '--- all is repaired');
+  for (const node of nodes) {
+    if (node.alive) node.machine.crashSoon(Infinity, 'power-lost');
+    node.machine.helperScript = () => undefined;
+    node.disk.mend();
+    for (const peer of node.peers) cluster.heal(node, peer);
+  }
+  world.run(100);
+  for (const step of possibleRepairs(cluster)) playStep(cluster, { ...step, pause: 0 });
+  settle(cluster);
+  // A `down` that was under way has stopped its host by now.
+  for (const step of possibleRepairs(cluster)) playStep(cluster, { ...step, pause: 0 });
+  if (!isHealthy(cluster)) settle(cluster);
+  demandCompletedWrites(cluster);
+  if (isHealthy(cluster)) compareDisks(cluster, ledger, (kind, text) => cluster.report(kind, text));
+}
+
 export function playManaged(
   layout: Layout,
   steps: readonly Step[],
   traceSink?: (line: string) => void,
+  watched?: number,
 ): ManagedCluster {
   const play = (cluster: ManagedCluster): void => {
+    if (watched !== undefined) watchBlock(cluster, watched);
     for (const step of steps) playStep(cluster, step);
-    repairAll(cluster, steps.findLast(({ verb }) => verb !== 'reaches')?.pause === 'settle');
+    if (layout.isByHand === true) endByHand(cluster);
+    else repairAll(cluster, steps.findLast(({ verb }) => verb !== 'reaches')?.pause === 'settle');
   };
   return withCluster(layout, play, traceSink);
 }

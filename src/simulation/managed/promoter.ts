@@ -5,6 +5,7 @@
 import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { isDone } from '../cluster/node';
 import { roleRequest } from '../cluster/requests';
+import { isSafeToPromote } from './administrator';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 
@@ -14,8 +15,9 @@ const TURN = 100;
 const BACK_OFF = 5000;
 
 /** `may_promote` of `drbdsetup events2`; with fencing a Consistent disk is tried too, for the handler to decide. */
-function mayPromote({ device, layout }: ManagedNode): boolean {
+function mayPromote({ device, layout, cluster }: ManagedNode): boolean {
   if (device === undefined || !device.now.haveQuorum) return false;
+  if (cluster.layout.isShared === true && device.now.disk === DiskState.UpToDate) return true;
   if (device.resource.connections.some(({ now }) => now.peerRole === Role.Primary)) return false;
   if (device.now.disk === DiskState.Consistent && layout.hasFenceHandler) return true;
   return (
@@ -29,9 +31,13 @@ export const waitsForPrimary = (node: ManagedNode): boolean =>
   node.peers.some((peer) => peer.alive && peer.isPrimary && !node.isEstablished(peer));
 
 /** Where DRBD allows two Primaries, it is the manager that runs the application only once. */
-const runsElsewhere = ({ layout, peers }: ManagedNode): boolean =>
+const runsElsewhere = ({ cluster, layout, peers }: ManagedNode): boolean =>
+  cluster.layout.isShared !== true &&
   layout.connections.some(({ net }) => net['allow-two-primaries'] === true) &&
   peers.some(({ alive, application }) => alive && (application.isOpen || application.isStarting));
+
+const isTooRisky = (node: ManagedNode): boolean =>
+  node.cluster.layout.isCareful === true && !isSafeToPromote(node);
 
 export class Promoter {
   /** False while an operator has taken over. */
@@ -73,6 +79,7 @@ export class Promoter {
     } else if (this.isStopped) return;
     else if (waitsForPrimary(node)) this.lookAt(node, 15 * TURN);
     else if (this.waitsForPeers(node) || this.waitsForRestart(node)) this.lookAt(node, 10 * TURN);
+    else if (isTooRisky(node)) this.lookAt(node, 10 * TURN);
     else if (mayPromote(node) && !this.cluster.fenceAgent.bans.has(node)) this.promote(node);
   }
   /** Without quorum a node that has booted waits for its peers first, as `drbdadm wait-connect` with a timeout does. */
@@ -91,6 +98,12 @@ export class Promoter {
       this.cluster.world.now() - machine.currentLife.startedAt < BACK_OFF &&
       machine.lives > 1;
     return layout.resource['auto-promote'] !== false && peers.some(isRestarting);
+  }
+
+  /** As an administrator asks for it: without the wait for its turn. */
+  moveTo(node: ManagedNode): void {
+    const isFree = node.isIdle && !node.application.isOpen;
+    if (isFree && !isTooRisky(node) && !this.cluster.fenceAgent.bans.has(node)) this.promote(node);
   }
 
   /** With auto-promote it only mounts. */

@@ -37,6 +37,7 @@ function restart(node: ManagedNode, record: ResourceRecord, after: After): void 
   node.stop('process-killed');
   node.application = application;
   node.boot();
+  machine.recallSizes(record.volumes.flatMap(({ disks }) => disks));
   node.pending++;
   const setUp = (): void => takeOver(node, record, after, former);
   node.later(START, () => machine.input(setUp));

@@ -2,7 +2,7 @@
 import { type Load } from '../cluster/layout';
 import { sectorsPerBlock } from '../checker/tagged-sectors';
 import { RandomStream } from '../world/random-stream';
-import { ACTIVE_BLOCKS, AREA_SECTORS, type Range, volumeOf, type Write } from './write-ledger';
+import { ACTIVE_BLOCKS, AREA_SECTORS, type Range, type Write } from './write-ledger';
 
 export type WriteKind = 'write' | 'fua' | 'zero-out' | 'discard';
 type Done = (ok: boolean) => void;
@@ -59,7 +59,7 @@ export class Commits implements Workload {
       (ok) => {
         if (!ok) return ended(false);
         this.stage = 'flushing';
-        requests.flush(volumeOf(write), ended);
+        requests.flush(write.volume, ended);
       },
     );
   }
@@ -107,12 +107,13 @@ export class Bursts implements Workload {
     this.left--;
     const done = (): void =>
       load.think === 0 ? this.next() : requests.after(load.think * random.fraction(), () => this.next());
-    const range = this.pickRange();
+    const volume = random.below(requests.volumes);
+    const range = this.pickRange(volume);
     if (this.hasUnflushed && random.chance(load.flushes)) {
       this.hasUnflushed = requests.volumes > 1;
-      requests.flush(volumeOf(range), done);
+      requests.flush(volume, done);
     } else if (load.scatter > 0 && random.chance(load.scatter))
-      requests.scatter(volumeOf(range), load.scattered, done);
+      requests.scatter(volume, load.scattered, done);
     else if (random.chance(load.reads) || (requests.isBeingWritten(range) && !random.chance(load.overlaps)))
       requests.readRange(range, done);
     else requests.write(this.pickKind(), range, () => ((this.hasUnflushed = true), done()));
@@ -124,9 +125,9 @@ export class Bursts implements Workload {
     return random.chance(load.fua) ? 'fua' : 'write';
   }
 
-  private pickRange(): Range {
-    const { random, load, requests } = this;
-    const start = AREA_SECTORS * random.below(requests.volumes);
+  private pickRange(volume: number): Range {
+    const { random, load } = this;
+    const start = AREA_SECTORS * volume;
     const span = Math.min(load.blocks, ACTIVE_BLOCKS);
     if (load.sectors === 0)
       return { first: start + sectorsPerBlock * random.below(span), count: sectorsPerBlock };

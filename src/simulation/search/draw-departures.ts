@@ -55,8 +55,7 @@ function actionsOf(move: string, cluster: ManagedCluster, random: RandomStream):
 
 export const drawDepartures: typeof drawHistory = (layout, seed) => {
   const random = RandomStream.fromSeed(seed);
-  const { managed } = parseHistory(layout.join(';'));
-  if (managed === undefined) throw new Error('the search needs a layout with a manager');
+  const { layout: managed } = parseHistory(layout.join(';'));
   const moves = [...MOVES, random.pick(MOVES), random.pick(RARE_MOVES), random.pick(RARE_MOVES)];
   const lines: string[] = [];
   const { findings } = withCluster(managed, (cluster) => {

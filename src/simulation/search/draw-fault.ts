@@ -16,6 +16,8 @@ export function drawFault(node: ManagedNode, random: RandomStream, kind: string)
     const peer = primary !== undefined && random.chance(0.5) ? primary : random.pick(node.peers);
     return cluster.isCut(node, peer) ? undefined : `${kind} ${letter} ${peer.letter}`;
   }
+  if (kind === 'stop-midway')
+    return `${random.pick(['power-off', 'power-off', 'kill'])} ${letter} ${random.between(1, 40)}`;
   if (kind === 'crash') return node.canCrash ? `crash ${letter}` : undefined;
   if (kind === 'isolate' && node.peers.length > 2 && random.chance(0.5))
     return `isolate ${letter} ${random.pick(node.peers).letter}`;

@@ -14,7 +14,8 @@ import { drawOperation, OPERATIONS } from './draw-operation';
 import { drawSettings } from './draw-settings';
 import { drawVictim, hasLastCopy } from './draw-victim';
 import { type Limits, type Move, patternsWithin, stepsOf } from './patterns';
-import { drawWorldStep, type World } from './worlds';
+import { drawWorldStep } from './draw-world-step';
+import { type World } from './world';
 
 /** Log lines after which a step may come at once. */
 const MOMENTS = ['new current UUID', 'Began resync', 'Resync done', 'uuid_compare', 'Preparing', 'Committing']
@@ -72,8 +73,11 @@ class Drawing {
     this.order = random.pick(['oldest', 'newest-data-last', 'newest-data-last', 'any'] as const);
     const some = <T>(all: readonly T[]): T[] =>
       Array.from({ length: random.between(2, 4) }, () => random.pick(all));
-    this.faults = [...some(FAULTS), ...(world?.faults && random.chance(0.6) ? some(world.faults) : [])];
-    this.operations = some(OPERATIONS);
+    this.faults = [
+      ...some(this.allowed(FAULTS)),
+      ...(world?.faults && random.chance(0.6) ? some(world.faults) : []),
+    ];
+    this.operations = some(this.allowed(OPERATIONS));
     this.pauses = some(this.kindsOfPauses());
     if (style !== 'short-faults') return;
     const until = (what: string, most: number) => () => `, until ${what} ${random.between(1, most)}`;
@@ -90,6 +94,10 @@ class Drawing {
       0,
       0.6,
     ];
+  }
+
+  private allowed(verbs: readonly string[]): string[] {
+    return verbs.filter((verb) => this.world?.excludes?.includes(verb) !== true);
   }
 
   begin(): void {
@@ -113,7 +121,7 @@ class Drawing {
   private throttle(): void {
     const { cluster, random } = this;
     this.line(`throttle ${random.pick(RATES)}, 1 ms`);
-    const share = random.pick([0, 0.5, 1]);
+    const share = this.allowed(['verify']).length * random.pick([0, 0.5, 1]);
     for (const link of cluster.links.filter(() => random.chance(share))) {
       const [one, two] = random.chance(0.5) ? link : [link[1], link[0]];
       if (one.diskIsUpToDate && one.seesUpToDate(two))
@@ -142,7 +150,7 @@ class Drawing {
     const pause = random.chance(0.5) ? '' : undefined;
     const faultAfter = random.below(task.length);
     for (const [index, action] of task.entries()) {
-      if (action.endsWith(',')) this.line(action);
+      if (action.includes(',')) this.line(action);
       else this.step(action, pause);
       if (index !== faultAfter || left.faults === 0 || random.chance(0.3)) continue;
       const kind = random.pick([...(this.world?.faults ?? []), ...this.faults.slice(0, 1)]);
@@ -198,7 +206,9 @@ class Drawing {
       this.repair(this.nextOf(repairs));
     else if (stepsLeft === 0) return false;
     else if (random.below(stepsLeft) < left.faults) left.faults -= this.faultsOfOneKind(left.faults);
-    else if (this.step(drawOperation(drawVictim(cluster, random), random, this.operations)))
+    else if (
+      this.step(drawOperation(drawVictim(cluster, random), random, this.operations, this.world?.excludes))
+    )
       left.operations--;
     else this.line('wait');
     return true;
@@ -230,12 +240,15 @@ class Drawing {
   private strike({ verbs, aims, races }: Move, pause: string): void {
     const { cluster, random, left } = this;
     const kindOf = (verb: string): keyof Limits => (FAULTS.includes(verb) ? 'faults' : 'operations');
-    const allowed = verbs.filter((verb) => left[kindOf(verb)] > 0);
+    const allowed = this.allowed(verbs).filter((verb) => left[kindOf(verb)] > 0);
     if (allowed.length === 0) return;
     const [verb, node] = [random.pick(allowed), drawVictim(cluster, random, aims)];
     const kind = kindOf(verb);
     left[kind]--;
-    const action = kind === 'faults' ? drawFault(node, random, verb) : drawOperation(node, random, allowed);
+    const action =
+      kind === 'faults'
+        ? drawFault(node, random, verb)
+        : drawOperation(node, random, allowed, this.world?.excludes);
     if (action === undefined) return;
     if (races) this.prepareRace(node);
     this.line(action + pause);
@@ -355,9 +368,8 @@ export function drawHistory(
 ): { readonly lines: readonly string[]; readonly findings: readonly Finding[]; readonly drawn: Limits } {
   const random = RandomStream.fromSeed(seed);
   const isPlain = pattern !== undefined && random.chance(0.75);
-  const lines = drawSettings(random, layout, isPlain, limits.hasShortFaults);
-  const { managed } = parseHistory([...layout, ...lines].join(';'));
-  if (managed === undefined) throw new Error('the search needs a layout with a manager');
+  const lines = drawSettings(random, layout, isPlain, limits.hasShortFaults, limits.world?.load);
+  const { layout: managed } = parseHistory([...layout, ...lines].join(';'));
   const upTo = (most: number): number => (pattern || random.chance(0.7) ? most : random.between(0, most));
   const most = { faults: upTo(limits.faults), operations: upTo(limits.operations) };
   const left = { ...most };

@@ -21,8 +21,7 @@ const FAULTS = ['cut X Z', 'cut Y Z', 'isolate X', 'isolate Z', 'power-off Y', '
 
 export const drawInterruption: typeof drawHistory = (layout, seed) => {
   const random = RandomStream.fromSeed(seed);
-  const { managed } = parseHistory(layout.join(';'));
-  if (managed === undefined) throw new Error('the search needs a layout with a manager');
+  const { layout: managed } = parseHistory(layout.join(';'));
   const packet = 1 + random.below(random.pick([3, 7]) * managed.nodes.length);
   const change = `${random.chance(0.3) ? 'idle; ' : ''}${random.pick(CHANGES)}, until packet ${packet}`;
   let text = `${change}; ${random.pick(FAULTS)}; start-service,; busy`;

@@ -9,8 +9,7 @@ import { type drawHistory } from './draw-history';
 
 export const drawLastLink: typeof drawHistory = (layout, seed) => {
   const random = RandomStream.fromSeed(seed);
-  const { managed } = parseHistory(layout.join(';'));
-  if (managed === undefined) throw new Error('the search needs a layout with a manager');
+  const { layout: managed } = parseHistory(layout.join(';'));
   const primary = layout.findLast((line) => line.startsWith('manager '))?.at(-1);
   const peers = managed.nodes
     .map((_, index) => String.fromCharCode(97 + index))
@@ -29,6 +28,6 @@ export const drawLastLink: typeof drawHistory = (layout, seed) => {
     ...cutOff(neighbour),
   ];
   const history = parseHistory([...layout, ...lines].join(';'));
-  const { findings } = playManaged(history.managed ?? managed, history.steps);
+  const { findings } = playManaged(history.layout, history.steps);
   return { lines, findings, drawn: { faults: Infinity, operations: Infinity } };
 };

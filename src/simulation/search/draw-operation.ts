@@ -42,8 +42,11 @@ export function drawOperation(
   { cluster, letter }: ManagedNode,
   random: RandomStream,
   verbs: readonly string[],
+  excluded: readonly string[] = [],
 ): string | undefined {
-  const all = allOperations(cluster);
+  const all = allOperations(cluster).filter(
+    (action) => !excluded.some((verb) => action.startsWith(`${verb} `)),
+  );
   const withVerb = (verb: string): string[] => all.filter((action) => action.startsWith(`${verb} `));
   const wanted = verbs.map(withVerb).filter(({ length }) => length > 0);
   const actions = wanted.length > 0 ? random.pick(wanted) : all;

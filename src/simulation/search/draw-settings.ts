@@ -27,20 +27,21 @@ export function drawSettings(
   layout: readonly string[],
   isPlain: boolean,
   fillsCaches = false,
+  fixedLoad?: Partial<Load>,
 ): string[] {
   // The node with the lower id begins a connect, so it matters which of the disks is Primary.
   const primary = layout.includes('manager a') ? random.pick(['a', 'b']) : 'a';
   const manager = primary === 'a' ? [] : [`manager ${primary}`];
   if (isPlain) return manager;
   const rareFlushes = fillsCaches && random.chance(0.6) && { flushes: 0.03, fua: 0 };
-  const load = Object.entries({ ...drawLoad(random), ...rareFlushes }).map(
+  const load = Object.entries({ ...drawLoad(random), ...rareFlushes, ...fixedLoad }).map(
     ([name, value]) => `${name}=${value}`,
   );
   return [
     ...manager,
     ...(random.chance(0.5) ? [`luck ${random.between(1, 99_999)}`] : []),
     ...(random.chance(0.1) ? ['volumes 2'] : []),
-    ...(random.chance(0.7) ? [`load ${load.join(' ')}`] : []),
+    ...(random.chance(0.7) || fixedLoad ? [`load ${load.join(' ')}`] : []),
     ...(random.chance(0.25) ? ['csums-alg crc32c'] : []),
     // After a take-over, no suspended Primary resumes.
     ...(random.split('manager').chance(0.25) ? ['no-take-over'] : []),

@@ -116,8 +116,7 @@ class Split {
 }
 
 export const drawSplit: typeof drawHistory = (layout, seed) => {
-  const { managed } = parseHistory(layout.join(';'));
-  if (managed === undefined) throw new Error('the search needs a layout with a manager');
+  const { layout: managed } = parseHistory(layout.join(';'));
   const lines: string[] = [];
   const { findings } = withCluster(managed, (cluster) =>
     new Split(cluster, RandomStream.fromSeed(seed), lines).play(),

@@ -1,9 +1,9 @@
 /** `npm run search`: see docs/internals/simulation.md. */
 import { randomInt } from 'node:crypto';
 import { parseArgs } from 'node:util';
-import { Histogram } from '../cluster/histogram';
+import { Histogram } from './histogram';
 import { choiceOf, numberOf, print, runCommand } from '../command-line';
-import { layouts } from '../explorer/layouts';
+import { allLayouts, layouts } from '../explorer/layouts';
 import { DEFAULT_LIMITS, type Found, HEALS_WITHIN, searchOne, shortened } from './search';
 import { watchBranches } from './untaken-branches';
 import { WORLDS } from './worlds';
@@ -17,7 +17,8 @@ const usage = `usage: search [--seconds N | --histories N] [--seed S] [OPTION]..
   --layout NAME   may be repeated (default: all): ${[...layouts.keys()].join(', ')}
   --short-faults  only disks, hosts, daemons and links that fail and are back at once
   --splits        only clusters that split and regroup, with any number of faults
-  --world NAME    what administrators do meanwhile; may be repeated, or be 'all': ${Object.keys(WORLDS).join(', ')}
+  --world NAME    another kind of cluster, or what administrators do meanwhile; may be repeated, or be 'all': ${Object.keys(WORLDS).join(', ')}
+  --first         end with the first history that fails
   --all           also print the histories that are only counted
   --shorten N     replays that may be spent on shortening a finding (default 300)
   --branches      list the lines of src/engine with a branch that was never taken; this is slower`;
@@ -41,6 +42,7 @@ function readCommand() {
       layout: { ...text, multiple: true },
       world: { ...text, multiple: true },
       all: flag,
+      first: flag,
       'short-faults': flag,
       splits: flag,
       branches: flag,
@@ -79,7 +81,7 @@ function printFound(found: Found, command: Command): void {
   // Shortening can take many minutes.
   if (!found.isCounted)
     process.stderr.write(`shortening ${found.kind} on ${found.layout}: ${found.lines.join('; ')}\n`);
-  const { kind, text, layout, lines } = shortened(found, layouts.get(found.layout) ?? [], command.shorten);
+  const { kind, text, layout, lines } = shortened(found, allLayouts.get(found.layout) ?? [], command.shorten);
   print(`${found.isCounted ? 'counted' : 'FAILED'} ${kind}: ${text}`);
   print(`  npm run explore -- --layout ${layout} --play '${lines.join('; ')}'`);
 }
@@ -94,7 +96,11 @@ async function main(command: Command): Promise<boolean> {
   print(`seed ${seed}, ${what}, ${command.layouts.size} layouts`);
   const kinds = new Histogram();
   let [played, failed] = [0, 0];
-  for (; played < command.histories && processorSeconds() < command.seconds; played++) {
+  const isOver = (): boolean =>
+    played >= command.histories ||
+    processorSeconds() >= command.seconds ||
+    (command.first === true && failed > 0);
+  for (; !isOver(); played++) {
     const found = searchOne(command, played);
     if (found === undefined) continue;
     kinds.count(found.kind);

@@ -1,6 +1,7 @@
 /** Plays random histories on managed clusters, and shortens those that break a promise. */
+import { allLayouts } from '../explorer/layouts';
 import { parseHistory } from '../history/parse-history';
-import { type Finding, type FindingKind, worstOf } from '../managed/finding';
+import { type Finding, worstOf } from '../managed/finding';
 import { playManaged } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { drawDepartures } from './draw-departures';
@@ -73,24 +74,35 @@ function planOf({ layouts, limits, splits }: SearchOptions, index: number): Plan
   return { layout: turns[index % turns.length] };
 }
 
-/** Under protocol A or B a fail-over loses the last writes by design. The disks must end equal all the same. */
-const LOST_BY_DISTANCE: readonly FindingKind[] = ['lost-write', 'stale-read', 'changed-read'];
-
-/** In these worlds a cluster has to keep its data; whether it heals by itself is counted. */
-function searchWorld(options: SearchOptions, name: string, random: RandomStream): Found | undefined {
+/** `lines` follow the settings of the layout. */
+export function drawInWorld(
+  options: SearchOptions,
+  name: string,
+  random: RandomStream,
+): { readonly layout: string; readonly lines: readonly string[]; readonly findings: readonly Finding[] } {
   const world = WORLDS[name];
-  const [layout, settings] = random.pick([...options.layouts]);
+  const layout = random.pick(world?.layouts ?? [...options.layouts.keys()]);
   const ofWorld = ['promise data', 'stamps', ...(world?.settings(layout, random) ?? [])];
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
-  const { lines, findings } = drawHistory([...settings, ...ofWorld], seed, {
+  const { lines, findings } = drawHistory([...(allLayouts.get(layout) ?? []), ...ofWorld], seed, {
     ...random.pick(options.limits),
     world,
   });
+  return { layout, lines: [...ofWorld, ...lines], findings };
+}
+
+/** In a world a cluster has to keep its data. Unless an administrator looks after it, whether it heals is only counted. */
+function searchWorld(options: SearchOptions, name: string, random: RandomStream): Found | undefined {
+  const { layout, lines, findings } = drawInWorld(options, name, random);
+  const limits = allLayouts.get(layout)?.includes('careful') === true ? HEALS_WITHIN : LONG;
+  const isByDesign = ({ kind }: Finding): boolean => WORLDS[name]?.tolerates?.includes(kind) === true;
+  // Only an operator who gives up data ends a split brain.
+  const isSplit = findings.some((one) => one.kind === 'split-brain' && isByDesign(one));
   const isTolerated = (finding: Finding): boolean =>
-    (isCounted(finding, LONG) && !finding.text.includes('Unrelated data')) ||
-    (name === 'distance' && LOST_BY_DISTANCE.includes(finding.kind));
+    (isCounted(finding, isSplit ? LONG : limits) && !finding.text.includes('Unrelated data')) ||
+    isByDesign(finding);
   const worst = worstOf(findings.filter((one) => !isTolerated(one))) ?? worstOf(findings);
-  return worst && { ...worst, layout, lines: [...ofWorld, ...lines], isCounted: isTolerated(worst) };
+  return worst && { ...worst, layout, lines, isCounted: isTolerated(worst) };
 }
 
 /** History number `index` of a seed, if it has a finding. */
@@ -115,8 +127,8 @@ export function searchOne(options: SearchOptions, index: number): Found | undefi
 export function shortened(found: Found, settings: readonly string[], mostRuns: number): Found {
   let { text } = found;
   const fails = (lines: readonly string[]): boolean => {
-    const { managed, steps } = parseHistory([...settings, ...lines].join(';'));
-    const same = managed && playManaged(managed, steps).findings.find(({ kind }) => kind === found.kind);
+    const { layout, steps } = parseHistory([...settings, ...lines].join(';'));
+    const same = playManaged(layout, steps).findings.find(({ kind }) => kind === found.kind);
     text = same?.text ?? text;
     return same !== undefined;
   };

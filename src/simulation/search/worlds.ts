@@ -1,23 +1,10 @@
-/** What administrators do to a cluster beyond the usual operations. A world adds its settings to a layout, and its steps to the history. */
+/** What administrators do to a cluster with quorum, beyond the usual operations. */
 import { EDITS } from '../managed/config-files';
 import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
-import { canReinstall, canSwapDisk } from '../managed/member-steps';
-import { canBeSecondPrimary, canSwitchTo, canTakeOver } from '../managed/migration-steps';
 import { type RandomStream } from '../world/random-stream';
-import { canSetBack } from '../managed/snapshot-steps';
-import { canDamage, canMixUp, canShorten } from '../managed/disk-mishaps';
-
-export interface World {
-  /** Steps that come in between, and do not count as operations. */
-  readonly verbs: readonly string[];
-  /** What the administrator sets out to do first, step by step. Faults come in between. */
-  task?(cluster: ManagedCluster, random: RandomStream): string[];
-  /** Faults that it draws more often. */
-  readonly faults?: readonly string[];
-  /** `layout`: its name. */
-  settings(layout: string, random: RandomStream): string[];
-}
+import { CLASSIC_WORLDS } from './classic-worlds';
+import { type World } from './world';
 
 /** `ping-int` and `ping-timeout` of `udrbd init` and the Helm chart, of `init --manager pacemaker`, and of `--timeouts long`. */
 export const PINGS = [
@@ -98,6 +85,26 @@ function lastLink({ nodes }: ManagedCluster, random: RandomStream): string[] {
   return [...primary.peers.filter((peer) => peer !== last).map(unplug), `${unplug(last)},`, notice];
 }
 
+/** Two nodes are promoted at the same moment, and DRBD has to refuse one. */
+function contest({ nodes }: ManagedCluster, random: RandomStream): string[] {
+  const one = random.pick(nodes);
+  const promotions = [`promote ${one.letter},`, `promote ${random.pick(one.peers).letter}`];
+  return random.chance(0.5) ? ['stop-service, 2000 ms', 'start-service,', ...promotions] : [];
+}
+
+/** Other rules of quorum than `udrbd init` writes. */
+function drawQuorum(layout: string, random: RandomStream): string[] {
+  const hasOnlyDisks = layout.startsWith('three') && !layout.includes('client');
+  return [
+    ...(hasOnlyDisks && random.chance(0.6) ? ['hosts 2'] : []),
+    `quorum ${random.pick(['majority', 'all', ...(layout.startsWith('three') ? [2] : [])])}`,
+    `on-no-quorum ${random.pick(['io-error', 'suspend-io'])}`,
+    `on-no-data-accessible ${random.pick(['io-error', 'suspend-io'])}`,
+    `on-suspended-primary-outdated ${random.pick(['disconnect', 'force-secondary'])}`,
+    `rr-conflict ${random.pick(['disconnect', 'retry-connect'])}`,
+  ];
+}
+
 export const WORLDS: Readonly<Record<string, World>> = {
   members: {
     verbs: [...EDITS, 'join-disk', 'toggle'],
@@ -139,37 +146,17 @@ export const WORLDS: Readonly<Record<string, World>> = {
     settings: (layout, random) =>
       !layout.startsWith('three') && random.chance(0.5) ? ['hosts 4', 'diskless d'] : [],
   },
-  distance: { verbs: ['switch-over'], settings: (_, random) => [`protocol ${random.pick(['A', 'B'])}`] },
+  distance: {
+    verbs: ['switch-over'],
+    // A fail-over loses the last writes. The disks must end equal all the same.
+    tolerates: ['lost-write', 'stale-read', 'changed-read'],
+    settings: (_, random) => [`protocol ${random.pick(['A', 'B'])}`],
+  },
+  options: {
+    verbs: ['set', 'set', 'switch-over'],
+    task: contest,
+    faults: ['stop-midway'],
+    settings: drawQuorum,
+  },
+  ...CLASSIC_WORLDS,
 };
-
-const IS_POSSIBLE: Readonly<Record<string, (node: ManagedNode) => boolean>> = {
-  ...Object.fromEntries(
-    EDITS.map((edit) => [edit, (node: ManagedNode) => node.cluster.files.edited(node, edit) !== undefined]),
-  ),
-  'switch-over': canSwitchTo,
-  'second-primary': canBeSecondPrimary,
-  'hand-over': canTakeOver,
-  'swap-disk': canSwapDisk,
-  reinstall: canReinstall,
-  'set-back': canSetBack,
-  'mix-up': canMixUp,
-  shorten: canShorten,
-  damage: canDamage,
-  detach: (node) => node.isIdle && node.diskIsUpToDate && node.peers.some((peer) => node.seesUpToDate(peer)),
-};
-
-/** A step with this verb that is possible now, if there is one. */
-export function drawWorldStep(
-  cluster: ManagedCluster,
-  random: RandomStream,
-  verb: string,
-): string | undefined {
-  if (verb === 'grow-all') return verb;
-  const test = IS_POSSIBLE[verb];
-  const nodes = cluster.nodes.filter(test ?? ((node) => node.isIdle && node.peers.length > 0));
-  if (nodes.length === 0) return undefined;
-  const { letter, peers } = random.pick(nodes);
-  if (test !== undefined) return `${verb} ${letter}`;
-  const link = `${verb} ${letter} ${random.pick(peers).letter}`;
-  return verb === 'stall' ? `${link} ${random.between(300, 5000)}` : link;
-}

@@ -257,6 +257,8 @@ export interface DiskSlot {
 export class SimulatedDisks implements Disks {
   private readonly claims = new Map<string, { readonly claim: string; opened: number }>();
   private readonly opened = new Set<SimulatedDisk>();
+  /** By path. As in the daemon after a restart, a disk has its recorded size until the engine asks for the present one. */
+  readonly recordedSizes = new Map<string, number>();
 
   constructor(
     private readonly slots: ReadonlyMap<string, DiskSlot>,
@@ -285,6 +287,8 @@ export class SimulatedDisks implements Disks {
       this.opened.delete(disk);
       if (--held.opened === 0) this.claims.delete(path);
     });
+    disk.size = this.recordedSizes.get(path) ?? disk.size;
+    this.recordedSizes.delete(path);
     this.opened.add(disk);
     return disk;
   }

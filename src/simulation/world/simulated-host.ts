@@ -82,6 +82,11 @@ export class SimulatedHost {
     return this.alive && this.disks?.isOpen(path) === true;
   }
 
+  /** For the next open of each in this life. */
+  recallSizes(disks: readonly { readonly path: string; readonly size: number }[]): void {
+    for (const { path, size } of disks) this.disks?.recordedSizes.set(path, size);
+  }
+
   get isFrozen(): boolean {
     return this.life?.isFrozen === true;
   }

@@ -79,20 +79,6 @@ class Application {
 }
 
 /** `ended` once the users of the resource go on, get errors, or the reload is refused. */
-/** As in the daemon, the disk has its recorded size until the engine asks for the present one. */
-function openAsRecorded({ engine }: TestHost, record: ResourceRecord): void {
-  const { disks } = engine.ports;
-  const [recorded] = record.volumes.flatMap((volume) => volume.disks);
-  const open = disks.open.bind(disks);
-  disks.open = (path, claim, waiter) => {
-    disks.open = open;
-    open(path, claim, {
-      onDiskOpenFailed: (failure) => waiter.onDiskOpenFailed(failure),
-      onDiskOpened: (disk) => waiter.onDiskOpened(Object.assign(disk, { size: recorded?.size ?? disk.size })),
-    });
-  };
-}
-
 export interface Restart {
   ended?: 'resumed' | `refused: ${string}` | `failed: ${string}`;
 }
@@ -196,7 +182,7 @@ export class RestartingCluster extends QuorumCluster {
       });
     this.world.later(START, () => {
       host.startDaemon();
-      openAsRecorded(host, record);
+      host.machine.recallSizes(record.volumes.flatMap(({ disks }) => disks));
       host.machine.input(() => {
         const resumption = new Resumption(host.engine, record, after);
         resumption.createObjects(() => setUp(resumption));

@@ -24,9 +24,8 @@ test('an old Primary loses the vote of a node whose newer disk is detached', () 
     'connect-int 1; isolate a e,; fail a, 14000 ms; cut a e,; isolate c,; force-detach c, 13000 ms; attach c,';
   const steps =
     'heal a c, 5000 ms; detach c, 1000 ms; heal a e, 5000 ms; mend a, 5000 ms; expect a quorum no';
-  const { managed, steps: all } = historyOn('five-disks-linstor', partition, steps);
-  if (managed === undefined) throw new Error('the layout has no manager');
-  const { findings } = withCluster(managed, (cluster) => all.forEach((step) => playStep(cluster, step)));
+  const { layout, steps: all } = historyOn('five-disks-linstor', partition, steps);
+  const { findings } = withCluster(layout, (cluster) => all.forEach((step) => playStep(cluster, step)));
   expect(findings).toEqual([]);
 });
 

@@ -13,7 +13,7 @@ test.each([
   [
     'After crash a, resize-clean b, no longer: a write is flushed, a lacks it and says UpToDate, and no disk that has it has a newer current UUID',
     'tiebreaker',
-    'load flushes=0.4 sectors=40; crash a, 110 ms; reaches b peer-disk a Diskless; resize-clean b',
+    'load flushes=0.4 sectors=40; fail a reads,; crash a, 110 ms; reaches b peer-disk a Diskless; resize-clean b',
   ],
   [
     'After crash b, down b, no longer: a write is flushed, b lacks it and says UpToDate, and no disk that has it has a newer current UUID',

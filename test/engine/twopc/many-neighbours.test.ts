@@ -5,25 +5,19 @@
 // - Many nodes connect at once, and their state changes collide. udrbd: they take turns, the lowest node id first.
 //   Kernel module: each retries after 50 ms.
 import { ConnectionState, ReplicationState } from '../../../src/contract/states';
-import { CheckedCluster } from '../../../src/simulation/checker/checked-cluster';
-import { randomSettings } from '../../../src/simulation/random/random-settings';
-import { drbdEngine } from '../../../src/simulation/cluster/drbd-engine';
 import { roleRequest } from '../../../src/simulation/cluster/requests';
-import { RandomStream } from '../../../src/simulation/world/random-stream';
-import { World } from '../../../src/simulation/world/world';
+import { parseHistory } from '../../../src/simulation/history/parse-history';
+import { ManagedCluster } from '../../../src/simulation/managed/managed-cluster';
 
-function cluster(hosts: number, log: (line: string) => void = () => undefined): CheckedCluster {
-  const random = RandomStream.fromSeed(1);
-  const settings = { ...randomSettings(random, hosts, 'basic'), garbage: false };
-  return new CheckedCluster(new World(1, log), settings, drbdEngine);
-}
+const cluster = (hosts: number, log?: (line: string) => void): ManagedCluster =>
+  new ManagedCluster(parseHistory(`hosts ${hosts}; luck 1`).layout, log);
 
 test('twelve hosts that start together are hardly in the way of each other', () => {
   let prepared = 0;
-  const { world, nodes, ...rest } = cluster(12, (line) => {
+  const { world, nodes } = cluster(12, (line) => {
     if (line.includes('Preparing cluster-wide state change')) prepared++;
   });
-  expect(rest.settings.hosts).toBe(12);
+  expect(nodes).toHaveLength(12);
   for (const node of nodes) node.start();
   const areConnected = (): boolean =>
     nodes.every((one) =>
