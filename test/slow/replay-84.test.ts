@@ -14,6 +14,10 @@ interface Allowed {
 
 const everywhere: readonly Allowed[] = [
   {
+    why: 'after a skipped initial sync the peer says that it is UpToDate, since its last state may have crossed the UUIDs',
+    packet: /^U 1 P_STATE v\d state=0x110aa$/,
+  },
+  {
     why: 'the bitmap UUID of a first current UUID is random or 0, not that of a new disk',
     packet:
       /^[KU] 1 P_UUIDS v\d current=\w+ bitmap=\w+ history0=0x0 history1=0x0 (dirtyBits=0 flags=0x8|dirtyBits=(4086|512|448) flags=0x0)$/,

@@ -97,14 +97,17 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   const isKnown =
     volumeOf(peerDevice).wasToldCurrent(current) ||
     (now.pdsk >= DiskState.Inconsistent && sameUuid(peerUuid, current));
-  const isCompared = device.now.disk === DiskState.Negotiating || now.repl === ReplicationState.Off;
+  // Beside a diskless peer an attach does not negotiate. That peer may be attaching too, and then compares what it has last heard.
+  const isNewDisk = unpackState(volumeOf(peerDevice).stateWord).disk < DiskState.Negotiating;
+  const isCompared =
+    isNewDisk || device.now.disk === DiskState.Negotiating || now.repl === ReplicationState.Off;
   const skips = (extra & UUID_FLAG.SKIP_INITIAL_SYNC) !== 0n;
   if (!isKnown || isCompared || skips) sendUuids(peerDevice, extra);
   if (skips) noteSkippedSync(peerDevice);
 }
 
-/** After a skipped initial sync, each side knows without a P_STATE that the other is UpToDate. */
-export function noteSkippedSync(peerDevice: PeerDevice): void {
+/** The peer infers that we are UpToDate. The peer itself has to say so: its last P_STATE, with Inconsistent, may have crossed our UUIDs. */
+function noteSkippedSync(peerDevice: PeerDevice): void {
   const volume = volumeOf(peerDevice);
   volume.stateWord = packState({ ...unpackState(volume.stateWord), disk: DiskState.UpToDate });
 }

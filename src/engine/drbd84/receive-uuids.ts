@@ -15,7 +15,6 @@ import { notePeerUuids } from '../state/peer-reports';
 import { refreshDerivedState, setState } from '../state/transaction';
 import { acceptInitialUuid, skipsInitialSync } from '../uuid/receive-uuids';
 import { logOwnUuids } from '../uuid/uuid-log';
-import { noteSkippedSync } from './announce';
 import { volumeOf } from './session';
 
 export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>): HandlerResult {
@@ -36,7 +35,6 @@ export function receiveUuids(peerDevice: PeerDevice, packet: PacketOf<'P_UUIDS'>
     setState(peerDevice, { pdsk: DiskState.UpToDate }, { tag: 'receive-uuids', hard: true });
   } else if (device.now.disk >= DiskState.Inconsistent && skipsInitialSync(peerDevice, uuids)) {
     acceptInitialUuid(peerDevice, uuids);
-    noteSkippedSync(peerDevice);
     uuids.bitmapUuids[resource.nodeId] = 0n;
     logOwnUuids(peerDevice, 'receiver updated UUIDs to');
   } else if (followsExposed(peerDevice, packet.bitmap)) {

@@ -58,7 +58,10 @@ export const peerKeepingItsUuid = ({ peerDevices }: Device): PeerDevice | undefi
 /** While the 8.4 peer gets our writes or is being resynced to our UUID, a new UUID would make the disks differ needlessly. */
 function isNeededBeside(peer: PeerDevice): boolean {
   const { repl } = peer.now;
-  if (repl !== ReplicationState.Ahead && (repl > ReplicationState.Established || follows(peer))) return false;
+  // Until its resync begins the peer gets no writes, and may not have stored yet that it is behind.
+  if (!getsBitsOnly(peer.now) && (repl > ReplicationState.Established || follows(peer))) return false;
+  // The bitmap UUID may be a sync UUID that the peer has yet to take, and then does not show that it is older.
+  if (getsBitsOnly(peer.now) && sameUuid(peer.peerUuid, superblockOf(peer.device).currentUuid)) return true;
   return dataByOwnDisk(peer.device, peer.peerNodeId) === 'maybe-current';
 }
 

@@ -1,7 +1,7 @@
 /** The fence-peer helper and what its exit code means (engine.md 13.2). */
 import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { isStale } from '../facts/data-trust';
-import { atMostOutdated } from '../facts/derived';
+import { getsWrites, atMostOutdated } from '../facts/derived';
 import { logLine } from '../model/object-log';
 import { type Connection, type Resource } from '../model/objects';
 import { runHelper } from '../send/run-helper';
@@ -124,9 +124,10 @@ export function resumeAfterFencing(connection: Connection): void {
   if (peerDevices.every(({ now }) => now.pdsk <= DiskState.Outdated)) {
     createNeededUuids(resource, () => endSuspension(connection));
   } else if (peerDevices.every(({ now }) => now.repl >= ReplicationState.Established)) {
-    for (const { device, now } of peerDevices) {
+    for (const peerDevice of peerDevices) {
+      const { device, now } = peerDevice;
       // A volume whose peer disk will not get the next write still needs its new UUID, although the peer is back.
-      if (now.pdsk <= DiskState.Outdated) continue;
+      if (now.pdsk <= DiskState.Outdated || !getsWrites(peerDevice, now, device.now)) continue;
       withdrawNeededUuid(device);
       resource.host.actions.newCurrentUuidSettled(device);
     }

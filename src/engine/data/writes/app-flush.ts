@@ -21,7 +21,7 @@ import { askForNewUuid } from '../../uuid/create-needed-uuid';
 import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
 import { bitsOf, hasUnflushedUpTo } from '../peers';
-import { failsEveryFlush, mayHaveLostCache, noteFlushFailed } from './own-cache';
+import { failsEveryFlush, mayHaveLostCache, mayLackInherited, noteFlushFailed } from './own-cache';
 
 interface LocalFlush {
   readonly backing: BackingDevice;
@@ -111,7 +111,7 @@ export class AppFlush implements WaitingFlush, Task {
     const { device } = this;
     const own = bitOf(device.resource.nodeId);
     let holding = localError === 0 ? own : 0;
-    let lacking = (mayHaveLostCache(device) ? own : 0) | absentVoters(device);
+    let lacking = (mayHaveLostCache(device) || mayLackInherited(device) ? own : 0) | absentVoters(device);
     let mayGetCopy = false;
     for (const peer of device.peerDevices) {
       const { connection, now, peerNodeId } = peer;

@@ -9,6 +9,7 @@ import { getsEstablished, hasAccessibleData, peerSays } from '../../facts/derive
 import { becomes, ceases } from '../../facts/transitions';
 import { peerMayLackWrites } from '../../facts/equal-uuids';
 import { writableBacking } from '../../facts/may-write';
+import { isOwnDiskAbsent } from '../../facts/node-data';
 import { isElsewhere, mayLackAcknowledged } from '../../facts/unflushed-writes';
 import { equivalentUuids } from '../../facts/unused-uuid';
 import { type OpenedBy } from '../../model/io-state';
@@ -76,6 +77,10 @@ export function noteInheritedWrites({ io, exposedUuid }: Device): void {
 /** No newer UUID has excluded that disk yet. */
 const needsInherited = (device: Device): boolean =>
   equivalentUuids(device).some((uuid) => isSetTo(device.io.inheritedUuid, uuid));
+
+/** Our own disk is such a disk. */
+export const mayLackInherited = (device: Device): boolean =>
+  isOwnDiskAbsent(device) && needsInherited(device);
 
 /** The last disk that is known to have the inherited writes leaves. */
 const leavesWithInherited = (node: DeviceChange): boolean =>
