@@ -85,6 +85,8 @@ function rotateOnDisk(device: Device, mayGoOn: () => boolean, onRotated: () => v
   syncMetadata(device, (error) => {
     stored();
     if (error !== 0 || !mayGoOn()) done(false);
+    // A resync to a DRBD 8.4 peer has begun meanwhile, and ends with the UUID that the peer was told.
+    else if (peerKeepingItsUuid(device) !== undefined && !isNeededOnDisk(device)) done(true);
     else if (sameUuid(currentUuidOf(device), remembered)) beginOnDisk(device, onRotated, done);
     // Another Primary has sent its new UUID meanwhile, which must not be forgotten either.
     else rotateOnDisk(device, mayGoOn, onRotated, done);

@@ -63,7 +63,7 @@ export function confirmedDevices(resource: Resource): Device[] {
   const confirmed = resource.devices.filter(
     (device) =>
       isWithheld(device) &&
-      (!suspendsWithoutQuorum(resource) || (device.now.quorum && hasWritesInLog(device))) &&
+      (!suspendsWithoutQuorum(resource) || (device.now.quorum && isDecidedNow(device))) &&
       !resource.isSuspended &&
       hasUpToDateDisk(device) &&
       !device.peerDevices.some(holdsUpConfirmation),
@@ -76,6 +76,9 @@ export function confirmedDevices(resource: Resource): Device[] {
   }
   return confirmed;
 }
+/** An idle Primary leaves it to the acks of its next write. With its own disk back, that write may have no peer to wait for. */
+const isDecidedNow = (device: Device): boolean =>
+  hasWritesInLog(device) || device.now.disk === DiskState.UpToDate;
 /** A peer that has just reconnected is not yet known to have the withheld writes: they are resent first. */
 const hasUpToDateDisk = ({ now, peerDevices }: Device): boolean =>
   now.disk === DiskState.UpToDate || peerDevices.some(isConnectedUpToDate);
