@@ -3,7 +3,7 @@ import { bitmapBits } from '../metadata/bitmap-geometry';
 import { bitsOnDevice } from '../metadata/mark-extents';
 import { type MetaRecord } from '../metadata/meta-record';
 import { ownerOf } from '../metadata/slot-owners';
-import { hasLogToApply } from '../metadata/superblock-flags';
+import { DeviceFlag, hasLogToApply } from '../metadata/superblock-flags';
 import { type BitmapCollector } from './bitmap-collector';
 import { readRows } from './bitmap-rows';
 import { type MetaData } from './open-meta-data';
@@ -11,7 +11,7 @@ import { refuse } from './tool';
 
 /** `dump` has the slots that it gets on the disk. */
 export function refuseStaleDump(inPlace: MetaData, dump: MetaRecord, bitmap: BitmapCollector): void {
-  if (inPlace.found === 'none' || !isOfSameDisk(inPlace.record, dump)) return;
+  if (inPlace.found === 'none') return;
   const reason = signOfUse(inPlace, dump, bitmap);
   if (reason === undefined) return;
   refuse(
@@ -22,22 +22,31 @@ export function refuseStaleDump(inPlace: MetaData, dump: MetaRecord, bitmap: Bit
   );
 }
 
-const isOfSameDisk = (stored: MetaRecord, dump: MetaRecord): boolean =>
-  stored.deviceUuid !== 0n && stored.deviceUuid === dump.deviceUuid && stored.nodeId === dump.nodeId;
+// The lowest bit only tells the role.
+const isSameUuid = (one: bigint, two: bigint): boolean => one > 1n && one >> 1n === two >> 1n;
+
+/** A peer's dump is as easily at hand as the disk's own. */
+function isOfSameData(stored: MetaRecord, dump: MetaRecord): boolean {
+  const isOfPeer = stored.nodeId !== dump.nodeId && isSameUuid(stored.currentUuid, dump.currentUuid);
+  return isOfPeer || (stored.deviceUuid !== 0n && stored.deviceUuid === dump.deviceUuid);
+}
+
+const GOOD_DATA = DeviceFlag.CONSISTENT | DeviceFlag.WAS_UP_TO_DATE;
 
 function signOfUse(inPlace: MetaData, dump: MetaRecord, bitmap: BitmapCollector): string | undefined {
   const { record } = inPlace;
   if (hasLeftUuid(record, dump.currentUuid)) return 'which have a newer current UUID';
+  if (!isOfSameData(record, dump)) return undefined;
+  if ((dump.flags & ~record.flags & GOOD_DATA) !== 0)
+    return 'which have become Outdated or Inconsistent since';
   if (hasLogToApply(record.flags) && !hasLogToApply(dump.flags))
     return 'whose node has crashed as Primary since';
   return losesBits(inPlace, dump, bitmap) ? 'which mark more blocks out of sync' : undefined;
 }
 
 function hasLeftUuid({ currentUuid, historyUuids, peers }: MetaRecord, uuid: bigint): boolean {
-  // The lowest bit only tells the role.
-  const isIt = (other: bigint): boolean => other >> 1n === uuid >> 1n;
   const past = [...historyUuids, ...peers.map(({ bitmapUuid }) => bitmapUuid)];
-  return uuid > 1n && !isIt(currentUuid) && past.some(isIt);
+  return !isSameUuid(uuid, currentUuid) && past.some((other) => isSameUuid(uuid, other));
 }
 
 function losesBits(inPlace: MetaData, dump: MetaRecord, bitmap: BitmapCollector): boolean {

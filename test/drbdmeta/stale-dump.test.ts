@@ -22,6 +22,7 @@ interface State {
   peerUuid?: string;
   flags?: string;
   device?: string;
+  node?: number;
   /** For each of the three slots: the one word that has bits, and these. The peer has slot 1. */
   marks?: (readonly [number, number] | undefined)[];
 }
@@ -34,7 +35,14 @@ beforeAll(async () => {
 });
 
 const word = (bits: number) => `0x${bits.toString(16).padStart(16, '0')};`;
-function dumpOf({ current = OLD, peerUuid = NONE, flags = '80', device = '7', marks = [] }: State): string {
+function dumpOf({
+  current = OLD,
+  peerUuid = NONE,
+  flags = '80',
+  device = '7',
+  node = 0,
+  marks = [],
+}: State): string {
   const bitmaps = [0, 1, 2].map((slot) => {
     const [at, bits] = marks[slot] ?? [1, 0];
     return `bitmap[${slot}] { ${at} times ${word(0)} ${word(bits)} ${WORDS - at - 1} times ${word(0)} }\n`;
@@ -42,6 +50,7 @@ function dumpOf({ current = OLD, peerUuid = NONE, flags = '80', device = '7', ma
   const header = blank
     .replace(/^current-uuid .*\nflags .*/m, `current-uuid ${current};\nflags 0x000000${flags};`)
     .replace(/^device-uuid .*/m, `device-uuid ${word(Number(device))}`)
+    .replace(/^node-id .*/m, `node-id ${node};`)
     .replace(/^la-size-sect .*/m, `la-size-sect ${WORDS * 64 * 8};`)
     .replace(/(peer\[1\] \{\s*bitmap-index) -1;(\s*bitmap-uuid) \w+/, `$1 1;$2 ${peerUuid}`);
   return header + bitmaps.join('');
@@ -69,6 +78,15 @@ test.each<[string, State, State, string]>([
     'more blocks',
   ],
   ['only a future peer would miss the writes', {}, { marks: [late] }, 'more blocks'],
+  ["it is the peer's, which has left since", { device: '8', node: 2 }, peerAway, 'a newer current UUID'],
+  [
+    "it is the peer's, and this node has crashed",
+    { device: '8', node: 2 },
+    { flags: '02' },
+    'crashed as Primary',
+  ],
+  ['the disk was outdated', { flags: '91' }, { flags: '81' }, 'Outdated or Inconsistent'],
+  ['the disk was invalidated', { flags: '91' }, { flags: '80' }, 'Outdated or Inconsistent'],
   ['the writes are only in the activity log', {}, { flags: '02' }, 'crashed as Primary'],
 ])('a dump is refused, and changes nothing, if %s', async (_, then, now, reason) => {
   await putInPlace(now);
@@ -85,7 +103,7 @@ test.each<[string, State, string[]]>([
   ["the present dump, with only the peer's slot", peerAway, ['--max-peers=1']],
   ['a dump with more bits', { ...peerAway, marks: [late, [late[0], 0b111]] }, []],
   ['a dump with a UUID that was set by hand', { ...peerAway, current: '0x3333333333333330' }, []],
-  ['a dump of another disk', { device: '8' }, []],
+  ['a dump of another resource', { device: '8', current: '0x4444444444444440' }, []],
 ])('%s is restored', async (_, state, options) => {
   await putInPlace(peerAway);
   expect(await restore(dumpOf(state), ...options)).toMatchObject({ status: 0 });

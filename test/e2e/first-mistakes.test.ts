@@ -24,6 +24,10 @@ beforeAll(async () => {
 });
 afterAll(() => cluster.destroy());
 
+test('wait-con-int fails for a resource that is not up', async () => {
+  expect(await outcome(0, 'drbdadm wait-con-int')).toMatch(/^10 .*Unknown resource/);
+});
+
 test('create-md was forgotten: the advice works', async () => {
   expect(await outcome(0, 'drbdadm up r0')).toContain("'drbdadm create-md r0', then run 'drbdadm adjust r0'");
   const why = await outcome(0, 'drbdadm why r0');

@@ -11,7 +11,8 @@ import { UnflushedWrites } from './unflushed-writes';
 
 const openErrors: Readonly<Record<number, string>> = {
   [Errno.EROFS]: 'read-only: the resource cannot become Primary here',
-  [Errno.EMEDIUMTYPE]: 'wrong medium type: a peer is Primary',
+  [Errno.EMEDIUMTYPE]:
+    'wrong medium type: a peer is Primary, or this node may not serve data yet (see drbdadm why)',
   [Errno.ENODATA]: 'no data available: no up-to-date disk, or no quorum',
   [Errno.EAGAIN]: 'temporarily unavailable',
   [Errno.EACCES]: 'permission denied',

@@ -65,7 +65,7 @@ export function failureAdvice(
       `  makes this disk the first copy, and overwrites the disks of the peers`
     );
   if (complaint.includes('please apply-al first'))
-    return `run 'drbdadm apply-al ${resource}', then repeat the command`;
+    return `with ${resource} down on this node, run 'drbdadm apply-al ${resource}', then repeat the command`;
   if (notUp.test(complaint))
     return `${resource} is configured and not up: 'drbdadm up ${resource}' starts it`;
   if (unknownMinor.test(complaint))

@@ -10,6 +10,7 @@ export interface WaitSettings {
   readonly output: TextOutput;
 }
 
+const TIMED_OUT = 5;
 const line = '*'.repeat(63);
 const prompt = " To abort waiting enter 'yes' [ -- ]:";
 
@@ -67,30 +68,31 @@ function showElapsed(step: WaitStep, output: TextOutput): NodeJS.Timeout | undef
   }, step.dialogRefresh * 1000);
 }
 
-/** Starts all waits at once; after ten seconds the operator may end them with `yes`. Always succeeds. */
+/** Starts all waits at once; after ten seconds the operator may end them with `yes`. A timeout is no failure, so that a boot goes on. */
 export async function waitForConnections(step: WaitStep, settings: WaitSettings): Promise<number> {
   if (step.calls.length === 0) return 0;
   const { output } = settings;
   const waits = step.calls.map((call) => settings.run(call, { errors: 'shown', seconds: 0 }));
-  const all = Promise.all(waits);
+  const all = Promise.all(waits).then(
+    (results) => results.find(({ code }) => code !== 0 && code !== TIMED_OUT)?.code ?? 0,
+  );
   for (let second = 0; second < 10; second += 1) {
     if (await finishedWithin(all, 1000)) {
       if (second > 0) output.stdout('\n');
-      return 0;
+      return all;
     }
     output.stdout('.');
   }
   if (!process.stdin.isTTY) {
     output.stdout(` To abort waiting for DRBD connections, kill this process: kill ${process.pid}\n`);
-    await all;
-    return 0;
+    return all;
   }
   output.stdout(explanation(step));
   const clock = showElapsed(step, output);
   const operator = operatorGivesUp(output);
-  await Promise.race([all, operator.done]);
+  const code = await Promise.race([all, operator.done.then(() => 0)]);
   clearInterval(clock);
   operator.stop();
   output.stdout('\n');
-  return 0;
+  return code;
 }
