@@ -23,6 +23,7 @@ export function requestResize(peerDevice: PeerDevice, plan: ResizePlan, done: Ch
   const { connection } = peerDevice;
   const { userSize, ddsFlags } = plan;
   const volume = volumeOf(peerDevice);
+  volume.askedDdsFlags = ddsFlags;
   sendUuids(peerDevice);
   connection.link.sendData({ ...sizesPacket(peerDevice, ddsFlags), userSize, currentSize: 0 });
   volume.onSizes = awaitAnswer(connection, 'a resize', StateCode.NeedConnection, (code) => {
@@ -33,7 +34,15 @@ export function requestResize(peerDevice: PeerDevice, plan: ResizePlan, done: Ch
 
 export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>): HandlerResult {
   const { connection, device, now } = peerDevice;
-  const { onSizes } = volumeOf(peerDevice);
+  const { onSizes, askedDdsFlags } = volumeOf(peerDevice);
+  // Each node would follow the other's options.
+  if (
+    onSizes !== undefined &&
+    packet.currentSize === 0 &&
+    packet.diskSize > 0 &&
+    packet.ddsFlags !== askedDdsFlags
+  )
+    return connectAgain(connection, 'Both nodes are being resized, with different options');
   const isResize =
     now.repl >= ReplicationState.Established && (now.pdsk >= DiskState.Inconsistent || onSizes !== undefined);
   if (!isResize || device.now.disk < DiskState.Inconsistent) {

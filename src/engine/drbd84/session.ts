@@ -18,6 +18,8 @@ class VolumeSession {
   heardBeforeAttach: UuidSet | undefined;
   /** Waits for the P_SIZES that answers our resize. */
   onSizes: ((code: number) => void) | undefined;
+  /** Of that resize. */
+  askedDdsFlags = 0;
 
   get attachAnswered(): boolean {
     return this.heard !== this.heardBeforeAttach;

@@ -3,11 +3,12 @@
  * it would have our current UUID without the writes that follow, and a vote that we do not count.
  */
 import { DiskState, ReplicationState, Role } from '../../contract/states';
-import { isOlder } from '../model/lineage';
+import { isOlder, sameUuid } from '../model/lineage';
 import { outOfSyncBits, slotOf, superblockOf } from '../model/meta-data';
 import { type Connection, type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type PeerDeviceChange } from '../model/state-change';
 import { hasNode } from '../node-mask';
+import { currentUuidOf } from './data-trust';
 import { needsUuidBeforePeerLeaves } from './left-in-order';
 import { hasOwnData, isKnownToBeOlder } from './node-data';
 
@@ -91,3 +92,8 @@ export function mayHaveEndedResync({ peerDevice, old, new: next }: PeerDeviceCha
   if (connections.length > 1 || (usesQuorum && connections.some(isOrWasPrimary))) return true;
   return outOfSyncBits(peerDevice) * 8 <= peerDevice.connection.resyncInFlight;
 }
+
+/** A target with DRBD 8.4 does not report that it has begun. Until it has confirmed a block, it may be UpToDate under our current UUID. */
+export const mayNotHaveBegunResync = (target: PeerDevice): boolean =>
+  sameUuid(target.peerUuid, currentUuidOf(target.device)) &&
+  outOfSyncBits(target) >= (target.io.resync?.total ?? 0);

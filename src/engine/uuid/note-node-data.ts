@@ -18,7 +18,7 @@ import { noteUnstoredUuid } from './unstored-uuid';
 import { getsEstablished, getsWrites, isPromotion, isSyncSource, losesPrimary } from '../facts/derived';
 import { type WriteRequest } from '../model/write-request';
 import { isAnnounced, reportsUuid, sameUuid } from '../model/lineage';
-import { mayHaveEndedResync } from '../facts/absent-disk';
+import { mayHaveEndedResync, mayNotHaveBegunResync } from '../facts/absent-disk';
 
 /** Part of every commit. */
 export function noteNodeData(change: StateChange, node: DeviceChange): void {
@@ -81,7 +81,8 @@ function mayShareOurUuid(change: StateChange, node: DeviceChange, peer: PeerDevi
   // DRBD 8.4 keeps one UUID for a resync, however often that is interrupted. It is always the only peer.
   const isTarget84 =
     peer.peerDevice.connection.capabilities.speaks84 && peer.old.pdsk === DiskState.Inconsistent;
-  if (isTarget84 && peer.new.repl !== ReplicationState.Ahead) return mayHaveEndedResync(peer);
+  if (isTarget84 && peer.new.repl !== ReplicationState.Ahead)
+    return mayHaveEndedResync(peer) || (takesPart(peer, 'old') && mayNotHaveBegunResync(peer.peerDevice));
   if (takesPart(peer, 'old') || losesPrimary(peer.link)) return true;
   const hasThirdNode = node.peers.length > 1 || !wantsBitmap(peer.peerDevice);
   return hasThirdNode && beginsToWrite(change, node);

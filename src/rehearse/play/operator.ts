@@ -3,7 +3,7 @@ import { connectRequest, disconnectRequest } from '../../simulation/cluster/requ
 import { type ManagedCluster } from '../../simulation/managed/managed-cluster';
 import { type ManagedNode } from '../../simulation/managed/managed-node';
 import { isConnected, statusOf } from '../../simulation/managed/node-status';
-import { settle } from '../../simulation/managed/play-managed';
+import { settle } from '../../simulation/managed/settle';
 import { type OperatorCommand } from '../outcome';
 import { serversOf } from './recorder';
 

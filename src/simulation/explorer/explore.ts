@@ -13,7 +13,8 @@ import {
 } from '../managed/choices';
 import { type Finding, isPassing, worstOf } from '../managed/finding';
 import { type ManagedCluster } from '../managed/managed-cluster';
-import { type Moment, playStep, withCluster } from '../managed/play-managed';
+import { type Moment } from '../managed/pass-time';
+import { playStep, withCluster } from '../managed/play-managed';
 import { RandomStream } from '../world/random-stream';
 import { enumerate, type Run, type Steps } from './enumerate';
 import { InvolvedFaults } from './involved-faults';

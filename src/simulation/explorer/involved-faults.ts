@@ -5,7 +5,7 @@ import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
 import { statusHash } from '../managed/node-status';
 import { stepOf } from '../managed/choices';
-import { type Moment } from '../managed/play-managed';
+import { type Moment } from '../managed/pass-time';
 
 const diskVersion = (node: ManagedNode): number => (node.layout.diskless ? 0 : node.disk.medium.version);
 
