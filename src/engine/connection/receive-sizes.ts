@@ -224,7 +224,9 @@ function adoptDiskless(peerDevice: PeerDevice): HandlerResult {
   // The peer's disk was absent while the device grew, and grows when it connects to another disk.
   const canFollow = device.size > size && sizes.dSize >= device.size;
   if (canFollow && !peerDevice.inHandshake) return 'ok';
-  if (device.size < size || !resource.isPrimary) resizeDevice(device, size);
+  // A Secondary keeps the size of the disks that serve it: they would not tell it again.
+  const keepsSize = resource.isPrimary || (canFollow && device.hasData);
+  if (device.size < size || !keepsSize) resizeDevice(device, size);
   else if (canFollow) noteHandshakeResult(peerDevice, 'retry');
   // The packet may be older than the growth that another disk has reported. A handshake tells that from a small disk.
   else if (!peerDevice.inHandshake)
