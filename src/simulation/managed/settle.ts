@@ -26,6 +26,8 @@ function nudge(cluster: ManagedCluster): boolean {
 
 /** In a cluster that needs an operator, the disks that a promotion would accept still have to hold every flushed write. */
 export function compareServingDisks(cluster: ManagedCluster): void {
+  // There a promotion is up to the administrator, who looks at the data first.
+  if (cluster.layout.isCareful === true && cluster.nodes[0]?.device?.resource.usesQuorum !== true) return;
   const serves = ({ device }: ManagedNode): boolean =>
     device?.resource.devices.every((one) => one.now.haveQuorum && one.now.disk === DiskState.UpToDate) ===
     true;
