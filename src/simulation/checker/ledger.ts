@@ -118,6 +118,9 @@ export class Ledger {
       for (let sector = write.first; sector < write.first + write.count; sector++)
         if (write.id > (this.lastFlushed.get(sector)?.id ?? 0)) this.lastFlushed.set(sector, write);
   }
+  forgetFlushes(): void {
+    this.lastFlushed.clear();
+  }
 
   // --- the judgement
 

@@ -186,6 +186,12 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     if (broken !== undefined) this.report('broken-invariant', broken);
   }
 
+  /** Under protocol A or B a flush may rest on the Primary's disk alone. A careful administrator loses no other flushed write. */
+  private hasLostOnlyCopy({ isPrimary, diskState }: ManagedNode): boolean {
+    const isLeaving = diskState === DiskState.Failed || diskState === DiskState.Detaching;
+    return isPrimary && isLeaving && this.layout.isCareful === true && isAsynchronous(this.layout);
+  }
+
   private checkRoles(node: ManagedNode): void {
     const isRival = (peer: ManagedNode): boolean =>
       peer.isPrimary &&
@@ -222,6 +228,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
         one.wasAway ||= this.manager.isOn && (one.hasCutLink || one.machine.isFrozen);
       this.checkRaised(node);
       this.checkRoles(node);
+      if (this.hasLostOnlyCopy(node)) this.ledger.forgetFlushes();
       this.copies.statusChanged(node);
       this.watcher?.statusChanged(node);
       this.fenceAgent.liftBans();
