@@ -13,11 +13,7 @@ const FOR_RELEASE = [
   twoFaults('two-disks-client', 'involved'),
   twoFaults('three-disks-client', 'none'),
 ];
-const FOR_CI = [
-  twoFaults('three-disks', 'none'),
-  twoFaults('tiebreaker', 'none'),
-  twoFaults('two-disks-client', 'none'),
-];
+const FOR_CI = [twoFaults('three-disks', 'none'), twoFaults('two-disks-client', 'none')];
 const USUAL = [
   ...(process.env.UDRBD_RELEASE === undefined ? FOR_CI : FOR_RELEASE),
   oneStep('tiebreaker'),

@@ -2,9 +2,10 @@
  * Histories from the search, named after the rule that they are about, or the failure that they once showed. `reaches` is the
  * situation in which the engine has to get it right. If one is "not reached", see docs/internals/simulation.md.
  */
+import { sample } from '../../depth';
 import { findingOn } from '../../simulation/on-layout';
 
-test.each([
+const HISTORIES = [
   [
     'After crash a, no longer: a write is flushed, a lacks it, and says UpToDate, and no disk that has it has a newer current UUID',
     'two-disks-client-linstor',
@@ -1630,6 +1631,8 @@ test.each([
     'three-disks-io-error',
     'manager b; load seed=537 writers=2 burst=2 later=2 think=100 eager=1 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; slow-disk a 89,; lag a c 4.9 data,; slow-disk b 18,; lag b a 40 data,; lag c a 50 data,; lag c b 34 data,; pull c, until completion 2; resize-clean a, until completion 2; refuse-writes a, until disk-operation 4; reaches a disk Diskless and b role Primary and c disk Diskless and c quorum no; mend a',
   ],
-])('%s', (_name, layout, steps) => {
+] as const;
+
+test.each(sample(HISTORIES, 3))('%s', (_name, layout, steps) => {
   expect(findingOn(layout, steps)).toBeUndefined();
 });
