@@ -97,7 +97,8 @@ export function sendUuidsIfNews(peerDevice: PeerDevice, extra: bigint): void {
   const isKnown =
     volumeOf(peerDevice).wasToldCurrent(current) ||
     (now.pdsk >= DiskState.Inconsistent && sameUuid(peerUuid, current));
-  // Beside a diskless peer an attach does not negotiate. That peer may be attaching too, and then compares what it has last heard.
+  // An attach skips the comparison of UUIDs if the peer is diskless. That peer may be attaching at the same moment, and would then
+  // compare its UUIDs with our outdated ones.
   const isNewDisk = unpackState(volumeOf(peerDevice).stateWord).disk < DiskState.Negotiating;
   const isCompared =
     isNewDisk || device.now.disk === DiskState.Negotiating || now.repl === ReplicationState.Off;
