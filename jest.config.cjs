@@ -1,5 +1,7 @@
 'use strict';
-const { filesLeftOut } = require('./scripts/suites.cjs');
+const path = require('node:path');
+const { suites } = require('./scripts/suites.cjs');
+const { needsMachines, testFiles } = require('./scripts/test-files.cjs');
 
 // ESM-only packages are mapped to one pre-bundled CommonJS file each (scripts/build.cjs makes them).
 const vendored = ['chevrotain', 'chalk', 'commander', 'execa'];
@@ -16,15 +18,17 @@ const common = {
     'Array ArrayBuffer BigInt DataView Int32Array Map Math Number Object Set Uint8Array Uint32Array'.split(
       ' ',
     ),
-  testMatch: ['<rootDir>/test/**/*.test.ts'],
   modulePathIgnorePatterns: ['<rootDir>/dist/package'],
 };
-const { UDRBD_SUITE: suite, UDRBD_RELEASE: release } = process.env;
-const leftOut = filesLeftOut(suite, release !== undefined);
+// Without a suite, `npx jest` starts guests and hosts only if an argument is a path in one of their folders.
+const asksForMachines = process.argv.some((word) => needsMachines(path.relative(__dirname, word)));
+const isChosen = suites[process.env.UDRBD_SUITE]?.has ?? ((file) => asksForMachines || !needsMachines(file));
 
 module.exports = {
   ...common,
-  testPathIgnorePatterns: ['/node_modules/', ...leftOut.map((name) => `<rootDir>/${name}`)],
+  testMatch: testFiles()
+    .filter(isChosen)
+    .map((file) => `<rootDir>/${file}`),
   globalSetup: '<rootDir>/scripts/test-run.cjs',
   setupFilesAfterEnv: [
     '<rootDir>/test/fixed-seed.ts',

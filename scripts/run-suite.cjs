@@ -26,13 +26,12 @@ function tally(run, suite, line) {
 }
 
 async function execute(name, suite, words) {
-  const files = words.some((word) => word.startsWith('test/')) ? [] : (suite.files ?? []);
   const [program, ...rest] = suite.command;
-  const child = spawn(program, [...rest, ...files, ...words], {
+  const child = spawn(program, [...rest, ...words], {
     cwd: root,
     env: {
       ...process.env,
-      ...(suite.files && { UDRBD_SUITE: name }),
+      ...(suite.has && { UDRBD_SUITE: name }),
       ...suite.env,
       ...(isRelease && suite.whole),
     },

@@ -1,4 +1,4 @@
-/** With UDRBD_RECORD=1, this also writes the recording that test/drbdmeta/recorded-sessions.test.ts plays. */
+/** With UDRBD_RECORD=1, this also writes the recording that test/drbdmeta/recorded-sessions.ci.test.ts plays. */
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';

@@ -21,7 +21,7 @@ function readRegion(image: GoldenImage): Buffer {
   const fd = fs.openSync(scratch.file('disk.img'), 'r');
   fs.readSync(fd, region, 0, region.length, image.region_offset);
   fs.closeSync(fd);
-  // The images are older than the features. recorded-sessions.test.ts compares these bytes.
+  // The images are older than the features. recorded-sessions.ci.test.ts compares these bytes.
   for (const at of [0, region.length - 4096]) withoutFeatures(region.subarray(at));
   return region;
 }

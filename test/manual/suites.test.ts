@@ -1,42 +1,48 @@
 /** scripts/suites.cjs decides which tests run where, and the release check reports on them. */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 
 interface Suite {
   command: string[];
-  files?: string[];
+  has?: (file: string) => boolean;
   ci?: string;
   needs?: string;
   release?: { lane: string; minutes: number };
 }
 const root = path.join(__dirname, '../..');
-const { suites, filesLeftOut } = require('../../scripts/suites.cjs') as {
-  suites: Record<string, Suite>;
-  filesLeftOut: (suite: string, isRelease: boolean) => string[];
+const { suites } = require('../../scripts/suites.cjs') as { suites: Record<string, Suite> };
+const { stageOf, testFiles } = require('../../scripts/test-files.cjs') as {
+  stageOf: (file: string) => string;
+  testFiles: () => string[];
 };
+const suitesOf = (file: string): Suite[] => Object.values(suites).filter(({ has }) => has?.(file));
 
-test('every test file is in the release check, or needs files from outside', () => {
-  const matches = (file: string, patterns: string[]): boolean => patterns.some((one) => file.match(one));
-  const isRun = (file: string): boolean =>
-    Object.entries(suites).some(
-      ([name, { files, release, needs }]) =>
-        (release ?? needs) !== undefined &&
-        files !== undefined &&
-        (files.length === 0 || matches(file, files)) &&
-        !matches(file, filesLeftOut(name, true)),
-    );
-  const files = String(execFileSync('git', ['ls-files', 'test/*.test.ts'], { cwd: root })).split('\n');
-  expect(files.length).toBeGreaterThan(100);
-  expect(files.filter((file) => file !== '' && !isRun(file))).toEqual([]);
-  expect(isRun('test/kubernetes/cluster/unknown.test.ts')).toBe(false);
+test.each([
+  ['test/wire/codecs.test.ts', 'test'],
+  ['test/wire/codecs.ci.test.ts', 'ci'],
+  ['test/e2e/backup.test.ts', 'ci'],
+  ['test/e2e/memory.timed.test.ts', 'timed'],
+  ['test/kubernetes/platform.test.ts', 'test'],
+  ['test/kubernetes/cluster/chart.test.ts', 'release'],
+  ['test/stock-kernels/ublk.ci.test.ts', 'ci'],
+])('%s belongs to the stage %s', (file, stage) => expect(stageOf(file)).toBe(stage));
+
+test('CI runs each test file once, except those of the release check', () => {
+  expect(testFiles().length).toBeGreaterThan(100);
+  const runs = (file: string): number => suitesOf(file).filter(({ ci }) => ci !== undefined).length;
+  expect(testFiles().filter((file) => runs(file) !== (stageOf(file) === 'release' ? 0 : 1))).toEqual([]);
 });
 
-test('a suite that needs files from outside runs all its files, also without UDRBD_RELEASE', () => {
-  const outside = Object.keys(suites).filter((name) => suites[name]?.needs !== undefined);
-  expect(outside).toContain('reactor');
-  expect(outside.flatMap((name) => filesLeftOut(name, false))).toEqual([]);
+test('what CI leaves out is in the release check, or needs files from outside', () => {
+  const isRun = (file: string): boolean => suitesOf(file).some((one) => one.ci ?? one.release ?? one.needs);
+  expect(testFiles().filter((file) => !isRun(file))).toEqual([]);
+});
+
+test('each suite of jest has a test file', () => {
+  const empty = Object.entries(suites).filter(([, { has }]) => has && !testFiles().some(has));
+  expect(empty.map(([name]) => name)).toEqual([]);
 });
 
 test.each(['clock', 'clockless'])(

@@ -14,10 +14,7 @@ import { realDrbdadm, runReal, withoutNewCommands, withoutStackedDevices, writeC
 import { isRelease } from '../depth';
 import { withPrograms } from '../programs';
 
-const inOwnSuite = isRelease ? 700 : 100;
-const configurations = Number(
-  process.env.UDRBD_CONFIGURATIONS ?? (process.env.UDRBD_SUITE === 'generated' ? inOwnSuite : 15),
-);
+const configurations = Number(process.env.UDRBD_CONFIGURATIONS ?? (isRelease ? 700 : 100));
 const commandsEach = 8;
 const seed = Number(process.env.UDRBD_SEED ?? 1);
 

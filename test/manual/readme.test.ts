@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import path from 'node:path';
 import { withPrograms } from '../programs';
-import { endOf, LabUser } from './lab-user';
+import { endOf, LabUser } from '../e2e/lab-user';
 
 const root = path.resolve(__dirname, '../..');
 const user = new LabUser();

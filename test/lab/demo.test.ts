@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import { type Running } from '../running';
 import { until } from '../until';
-import { daemonsBelow } from './cluster';
-import { LabUser, program } from './lab-user';
+import { daemonsBelow } from '../e2e/cluster';
+import { LabUser, program } from '../e2e/lab-user';
 
 const user = new LabUser();
 const startDemo = (...options: string[]): Running =>
