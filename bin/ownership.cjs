@@ -8,6 +8,7 @@ const path = require('node:path');
 const STICKY = 0o1000;
 const OTHERS = 0o002;
 const GROUP = 0o020;
+const OTHERS_ENTER = 0o011;
 /** As many as the kernel follows. */
 const MOST_LINKS = 40;
 
@@ -43,11 +44,13 @@ function othersWrite({ uid, gid, mode }) {
   return (mode & OTHERS) !== 0 || ((mode & GROUP) !== 0 && (uid === 0 || !isPrivate(gid, uid)));
 }
 
-/** @type {(name: string, stat: fs.Stats, isAbove: boolean, trusted?: number) => string | undefined} */
-function faultOf(name, stat, isAbove, trusted) {
+/** @type {(name: string, stat: fs.Stats, isAbove: boolean, isHidden: boolean, trusted?: number) => string | undefined} */
+function faultOf(name, stat, isAbove, isHidden, trusted) {
   if (![process.geteuid?.(), trusted].includes(stat.uid) && !isRoot(stat.uid))
     return `${name} belongs to user ${stat.uid}`;
   if (stat.isSymbolicLink() || !othersWrite(stat)) return undefined;
+  // Others cannot reach it, because they may not enter a folder above it.
+  if (isAbove && isHidden) return undefined;
   // Others may add something there, but not replace what is ours.
   if (isAbove && (stat.mode & STICKY) !== 0 && isRoot(stat.uid)) return undefined;
   return `others may write to ${name} (mode ${(stat.mode & 0o7777).toString(8)})`;
@@ -62,12 +65,13 @@ function faultOf(name, stat, isAbove, trusted) {
 exports.whyNotOurs = function (file, trusted) {
   let parts = path.resolve(file).split('/').slice(1);
   let folder = '';
+  let isHidden = false;
   for (let links = 0; parts.length > 0;) {
     const [name, ...rest] = parts;
     const place = `${folder}/${name}`;
     const stat = fs.lstatSync(place, { throwIfNoEntry: false });
     if (stat === undefined) return undefined;
-    const fault = faultOf(place, stat, rest.length > 0, trusted);
+    const fault = faultOf(place, stat, rest.length > 0, isHidden, trusted);
     if (fault !== undefined) return fault;
     if (stat.isSymbolicLink()) {
       if (++links > MOST_LINKS) return `${file} has too many symbolic links`;
@@ -76,9 +80,11 @@ exports.whyNotOurs = function (file, trusted) {
         .split('/')
         .slice(1);
       folder = '';
+      isHidden = false;
     } else {
       parts = rest;
       folder = place;
+      isHidden ||= (stat.mode & OTHERS_ENTER) === 0;
     }
   }
   return undefined;

@@ -11,9 +11,16 @@ afterAll(() => removeOtherUser(other));
 const { uid: OTHER, gid: GROUP } = other ?? { uid: 0, gid: 0 };
 
 let folder: string;
-beforeEach(() => (folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-owner-'))));
+beforeEach(() => {
+  folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-owner-'));
+  fs.chmodSync(folder, 0o755);
+});
 afterEach(() => fs.rmSync(folder, { recursive: true, force: true }));
 const at = (name: string): string => path.join(folder, name);
+
+function chmod(modes: Record<string, number>): void {
+  for (const [name, mode] of Object.entries(modes)) fs.chmodSync(at(name), mode);
+}
 
 /** What our programs do with a file that the launchers are to use: they mark it where the rule lets them. */
 function mark(file: string): void {
@@ -52,6 +59,36 @@ const cases: readonly Case[] = [
     what: 'a folder above that a group may write to',
     used: process.getuid?.() !== 0 && os.userInfo().uid === os.userInfo().gid,
     change: () => fs.chmodSync(at('above'), 0o775),
+  },
+  ...[0o2775, 0o777].map((mode) => ({
+    what: `a folder with mode ${mode.toString(8)} above, in one that nobody else may enter`,
+    used: true,
+    change: () => chmod({ '.': 0o700, above: mode }),
+  })),
+  ...[0o710, 0o701].map((mode) => ({
+    what: `a folder with mode 777 above, in one with mode ${mode.toString(8)}`,
+    used: false,
+    change: () => chmod({ '.': mode, above: 0o777 }),
+  })),
+  {
+    what: 'a folder with mode 777 above one that nobody else may enter',
+    used: false,
+    change: () => chmod({ above: 0o777, 'above/place': 0o700 }),
+  },
+  {
+    what: 'a file with mode 666 in a folder that nobody else may enter',
+    used: false,
+    change: () => chmod({ '.': 0o700, 'above/place/file': 0o666 }),
+  },
+  {
+    what: 'a link from a folder that nobody else may enter to one with mode 777',
+    used: false,
+    file: 'closed/link/file',
+    change: () => {
+      fs.mkdirSync(at('closed'), 0o700);
+      fs.symlinkSync('../above/place', at('closed/link'));
+      chmod({ above: 0o777 });
+    },
   },
   {
     what: "a link of ours to what is ours, and the link's name",
