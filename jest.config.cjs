@@ -26,16 +26,15 @@ const isChosen = suites[process.env.UDRBD_SUITE]?.has ?? ((file) => asksForMachi
 
 module.exports = {
   ...common,
-  testMatch: testFiles()
-    .filter(isChosen)
-    .map((file) => `<rootDir>/${file}`),
-  globalSetup: '<rootDir>/scripts/test-run.cjs',
+  testRegex: `/(${testFiles().filter(isChosen).map(RegExp.escape).join('|')})$`,
+  globalSetup: '<rootDir>/scripts/jest-setup.cjs',
+  runtime: '<rootDir>/scripts/jest-runtime.cjs',
   setupFilesAfterEnv: [
     '<rootDir>/test/fixed-seed.ts',
     '<rootDir>/test/equal-bytes.ts',
     '<rootDir>/test/own-folders.ts',
-    '<rootDir>/test/no-inlining.ts',
   ],
+  reporters: ['default', '<rootDir>/scripts/jest-skipped.cjs'],
   testTimeout: 240000,
   maxWorkers: 2,
   // A worker grows with every test file, and starting a program takes longer the larger it is.
