@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 
-/** Version 0.2.0: the one from which a running cluster can be upgraded. */
-export const LAST_RELEASE = '6124d3f8';
+/** Version 0.3.0: the one from which a running cluster can be upgraded. */
+export const LAST_RELEASE = 'a6b02348';
 
 /** `folder` must be there. */
 export async function buildRelease(commit: string, folder: string): Promise<void> {

@@ -31,7 +31,7 @@ const WHERE = 'crm_resource --resource services-db --locate --quiet';
     };
     const upperOf = (node: string): string => path.join(site.hosts.base, node, 'upper');
     try {
-      await site.prepare('qemu-utils qemu-system-common restic borgbackup zstd');
+      await site.prepare();
       await Promise.all(NODES.map((node) => site.powerOn(node)));
       await follow(install, setUp);
       await sql("create table notes (note text); insert into notes values ('saved')");

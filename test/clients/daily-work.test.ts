@@ -54,7 +54,7 @@ describe.each(MANAGERS)('under %s', (manager) => {
 
   step('two resources are set up at once: XFS with an address and a service, and a raw volume', async () => {
     site = new Site();
-    await site.prepare('qemu-utils');
+    await site.prepare();
     await Promise.all(NODES.map((node) => site.install(node, manager)));
     await onAll(PROGRAMS);
     await site.type(

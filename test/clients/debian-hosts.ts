@@ -8,24 +8,37 @@ import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { findProgram } from '../../src/daemon/block-device/run-program';
 import { until } from '../until';
+import { areInstalled } from '../programs';
 
 const execute = promisify(execFile);
 const SOURCES = path.resolve(__dirname, '../..');
-const packages =
-  'apt libatomic1 drbd-utils kmod systemd e2fsprogs iproute2 procps curl corosync pacemaker pacemaker-cli-utils crmsh resource-agents';
+const PACKAGES = [
+  'apt libatomic1 drbd-utils kmod systemd e2fsprogs xfsprogs iproute2 procps curl openssh-server openssh-client',
+  'corosync pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents-ipmilan postgresql',
+  'qemu-utils qemu-system-common restic borgbackup zstd prometheus-node-exporter monitoring-plugins-contrib',
+].join(' ');
 
 /** Why this machine cannot have such hosts; undefined if it can. */
 export function whatIsMissingForHosts(): string | undefined {
-  const absent = ['mmdebstrap', 'ip', 'nsenter', 'unshare', 'dpkg-deb'].find(
-    (name) => findProgram(name) === undefined,
-  );
-  return whatIsMissing() ?? (absent === undefined ? undefined : `${absent} is not installed`);
+  const hasPrograms = areInstalled('mmdebstrap', 'ip', 'nsenter', 'unshare', 'dpkg-deb');
+  return whatIsMissing() ?? (hasPrograms ? undefined : 'a program is not installed');
 }
 
-/** A root with the packages that `install` is asked for. Tests change their root, so each gets a copy. */
+/** A root that has `PACKAGES` already. */
 const { UDRBD_DEBIAN: ready } = process.env;
+
+async function installDebian(release: string, wanted: string, root: string): Promise<void> {
+  const options = ['--variant=essential', `--include=${wanted}`, '--aptopt=Acquire::Retries "5"'];
+  await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', release, root], {
+    maxBuffer: 1 << 26,
+  });
+}
+
+async function makePackage(file: string): Promise<void> {
+  const program = path.join(SOURCES, 'scripts/make-deb.cjs');
+  fs.renameSync((await execute(process.execPath, [program, path.dirname(file)])).stdout.trim(), file);
+}
 
 export interface Answer {
   readonly status: number;
@@ -43,38 +56,32 @@ export class DebianHosts {
     for (const each of [this.root, this.base]) fs.mkdirSync(each, { recursive: true });
   }
 
-  /** Debian with its packages and `more` of them, and ours as /udrbd.deb. */
-  install(more: string): Promise<void> {
-    if (ready === undefined) return this.installOnly('trixie', `${packages} ${more}`);
-    return this.addPackage(execute('cp', ['-aT', ready, this.root]));
+  /** Debian with the packages that any test needs, and ours as /udrbd.deb. Tests change their root, so each gets a copy. */
+  install(): Promise<void> {
+    const copy = async (): Promise<void> => {
+      const shared =
+        ready ?? (await this.madeOnce('debian', (root) => installDebian('trixie', PACKAGES, root)));
+      await execute('cp', ['-aT', shared, this.root]);
+    };
+    return this.addPackage(copy());
   }
   installOnly(release: string, wanted: string): Promise<void> {
-    return this.addPackage(this.installDebian(release, wanted));
+    return this.addPackage(installDebian(release, wanted, this.root));
   }
   private async addPackage(rootIsMade: Promise<unknown>): Promise<void> {
-    const [made] = await Promise.all([this.makePackage(), rootIsMade]);
+    const [made] = await Promise.all([this.madeOnce('udrbd.deb', makePackage), rootIsMade]);
     fs.copyFileSync(made, path.join(this.root, 'udrbd.deb'));
   }
-  private async installDebian(release: string, wanted: string): Promise<void> {
-    const options = ['--variant=essential', `--include=${wanted}`, '--aptopt=Acquire::Retries "5"'];
-    await execute('mmdebstrap', [...options, '--dpkgopt=force-unsafe-io', release, this.root], {
-      maxBuffer: 1 << 26,
-    });
-  }
-  /** Release 0.2 depends on a package `nodejs`, which its users took from elsewhere: this makes /nodejs.deb. */
-  async packNode(): Promise<void> {
-    const tree = path.join(this.root, 'nodejs');
-    for (const name of ['DEBIAN', 'usr/bin']) fs.mkdirSync(path.join(tree, name), { recursive: true });
-    fs.copyFileSync(process.execPath, path.join(tree, 'usr/bin/node'));
-    fs.writeFileSync(
-      path.join(tree, 'DEBIAN/control'),
-      `Package: nodejs\nVersion: ${process.versions.node}\nArchitecture: all\nMaintainer: udrbd\nDescription: Node.js\n`,
-    );
-    await this.inRoot('dpkg-deb -Znone -b /nodejs && rm -r /nodejs');
-  }
-  private async makePackage(): Promise<string> {
-    const program = path.join(SOURCES, 'scripts/make-deb.cjs');
-    return (await execute(process.execPath, [program, this.folder])).stdout.trim();
+  /** A file or folder that all test files of a run of jest share. It is removed with the run's own folder. */
+  private async madeOnce(name: string, make: (place: string) => Promise<void>): Promise<string> {
+    const run = process.env.TEST_RUN_OF_UDRBD;
+    const parent = run === undefined ? this.folder : path.dirname(run);
+    const place = path.join(parent, `shared-${name}`);
+    if (fs.existsSync(place)) return place;
+    const draft = path.join(fs.mkdtempSync(path.join(parent, 'draft-')), name);
+    await make(draft);
+    if (!fs.existsSync(place)) fs.renameSync(draft, place);
+    return place;
   }
   /** What commands print that run in the root while no host does; they must succeed. */
   async inRoot(script: string): Promise<string> {

@@ -1,12 +1,11 @@
 /** Our Debian package in place of drbd-utils' tools: what drove these drives ours, as it is. */
 import { Cluster, names, other } from './cluster';
 import { DebianHosts, whatIsMissingForHosts } from './debian-hosts';
-import { areInstalled } from '../programs';
 
 const missing = whatIsMissingForHosts();
 if (missing !== undefined)
   process.stderr.write(`SKIPPED: Debian package, Pacemaker, monitoring: ${missing}\n`);
-const onMachine = areInstalled('mmdebstrap', 'ip') && missing === undefined ? describe : describe.skip;
+const onMachine = missing === undefined ? describe : describe.skip;
 
 const MINUTE = 60_000;
 jest.setTimeout(15 * MINUTE);
@@ -34,7 +33,7 @@ onMachine('Debian 13', () => {
   let hosts: DebianHosts;
   beforeAll(async () => {
     hosts = new DebianHosts();
-    await hosts.install('prometheus-node-exporter monitoring-plugins-contrib');
+    await hosts.install();
   });
   afterAll(() => hosts.destroy());
 

@@ -47,11 +47,8 @@ export class Site {
   readonly hosts = new DebianHosts();
   readonly running = new Set<string>();
 
-  /** `more`: packages. */
-  async prepare(more = ''): Promise<void> {
-    await this.hosts.install(
-      `postgresql fence-agents-ipmilan openssh-server openssh-client xfsprogs ${more}`,
-    );
+  async prepare(): Promise<void> {
+    await this.hosts.install();
     await this.hosts.inRoot(MACHINES);
   }
   async powerOn(node: string): Promise<void> {

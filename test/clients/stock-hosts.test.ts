@@ -40,7 +40,6 @@ onMachine.each([
   beforeAll(async () => {
     hosts = new DebianHosts();
     await hosts.installOnly(release, 'apt systemd kmod e2fsprogs iproute2 procps curl libatomic1');
-    await hosts.packNode();
     fs.copyFileSync(made.earlier, path.join(hosts.root, 'earlier.deb'));
     fs.copyFileSync(made.archive, path.join(hosts.root, 'udrbd.tar.gz'));
     await hosts.boot('n1', '10.0.0.1');
@@ -64,9 +63,9 @@ onMachine.each([
     await type('apt-get purge -y udrbd');
   });
 
-  test('0.2 is upgraded under a mounted file system, and its Node can be removed', async () => {
-    await type(`dpkg -i /nodejs.deb /earlier.deb; ${MOUNT}; ${WRITE}`);
-    await type(`dpkg -i /udrbd.deb; ${WRITE}; dpkg --purge nodejs; ${WRITE}`);
+  test('0.3 is upgraded under a mounted file system', async () => {
+    await type(`dpkg -i /earlier.deb; ${MOUNT}; ${WRITE}`);
+    await type(`dpkg -i /udrbd.deb; ${WRITE}`);
     expect(await type(`readlink ${DAEMON}/exe`)).toBe('/usr/lib/udrbd/runtime/node\n');
     await type(`dpkg -i /udrbd.deb; ${WRITE}`);
     expect(await type(`readlink ${DAEMON}/exe`)).toBe('/usr/lib/udrbd/runtime/node\n');

@@ -1,4 +1,4 @@
-/** A running 0.2.0 is upgraded, and what any version has stored is opened. Each is built from this clone's history. */
+/** A running 0.3.0 is upgraded, and what any version has stored is opened. Each is built from this clone's history. */
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
@@ -17,7 +17,8 @@ import { until } from '../until';
 /** The first with backups: raw images, folders of them and raw streams. */
 const WITH_BACKUPS = 'b190ca9c';
 const WITHOUT_TRACKING = '80f28fd7';
-const RELEASES = ['a339d68', 'eb1cb5c', WITHOUT_TRACKING, WITH_BACKUPS, LAST_RELEASE];
+const VERSION_0_2 = '6124d3f8';
+const RELEASES = ['a339d68', 'eb1cb5c', WITHOUT_TRACKING, WITH_BACKUPS, VERSION_0_2, LAST_RELEASE];
 /** As a daemon of this build names itself in its log. */
 const PRESENT = fs.readFileSync(`${bin}/../dist/.built`, 'utf8');
 const IN_SYNC = 'lab wait --for replication=Established --for alpha.disk=UpToDate --for beta.disk=UpToDate';
@@ -102,7 +103,7 @@ const LAYOUTS = [
 ] as const;
 
 onMachine.each(LAYOUTS)(
-  '0.2.0 with %s is reloaded host by host under ext4: no request fails and no record is lost',
+  '0.3.0 with %s is reloaded host by host under ext4: no request fails and no record is lost',
   async (_, third, primary, steps) => {
     const use = async (lab: DeviceLab): Promise<void> => {
       await lab.sh(`mkfs.ext4 -q lab/${primary}/dev/drbd0 && mount lab/${primary}/dev/drbd0 mnt`);
@@ -130,7 +131,7 @@ const MIXED = ['beta', 'gamma'].flatMap((host) =>
 );
 
 onMachine.each(MIXED)(
-  '0.2.0 loses its Primary when only %s is upgraded: the %s disks keep a write that one of them missed',
+  '0.3.0 loses its Primary when only %s is upgraded: the %s disks keep a write that one of them missed',
   async (upgraded, state) => {
     const limit = (rate: string): string =>
       `for side in 'beta r0:gamma' 'gamma r0:beta'; do set -- $side
@@ -178,7 +179,7 @@ onMachine(
   },
 );
 
-onMachine.each([WITH_BACKUPS, LAST_RELEASE])('the backups of %s restore', async (release) => {
+onMachine.each([WITH_BACKUPS, VERSION_0_2, LAST_RELEASE])('the backups of %s restore', async (release) => {
   const use = async (lab: DeviceLab): Promise<void> => {
     const sums = 'for minor in 0 1; do dd if=${A%0}$minor bs=1M iflag=direct status=none | md5sum; done';
     const fill = (minor: number): string =>

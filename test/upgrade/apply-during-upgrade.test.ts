@@ -1,4 +1,4 @@
-/** `apply` and `remove` while some nodes still have 0.2.0, typed on a node of either version. */
+/** `apply` and `remove` while some nodes still have 0.3.0, typed on a node of either version. */
 import fs from 'node:fs';
 import { buildRelease, LAST_RELEASE } from '../earlier-release';
 import { type Machines } from '../setup/machines';
@@ -47,7 +47,7 @@ test('nodes are added, changed, grown and removed', async () => {
     [...'abd'].flatMap((host) => [machines.file(installed(host)), machines.disk(host)]).filter(fs.existsSync),
   ).toEqual([]);
 
-  // With a file of 0.2.0.
+  // With a file of 0.3.0.
   for (const name of ['r0.res', 'c.img']) fs.rmSync(machines.file(name));
   await machines.init('ab', '--size=16M');
   await udrbd('b', 'apply --yes r0.res');
