@@ -10,7 +10,7 @@ const { suites } = require('./suites.cjs');
 
 const root = path.dirname(__dirname);
 const USAGE = `usage: npm run release-check [-- SUITE... OPTION...]
-Runs these suites completely, or all of the release check. Exits with 0 only if each of them has passed.
+Runs these suites completely, or all that CI leaves out. Exits with 0 only if each of them has passed.
 'npm run suite' lists the suites.
   --dry-run    says what would run
   --minutes N  stops after so long (default: 240 without names, else never)`;
@@ -19,7 +19,7 @@ const NAMES_FILES =
   /^UDRBD_(KERNEL_MODULES|GUEST_KERNEL|EARLIER|DEBIAN|UDEV|HARNESS|PIRAEUS|REACTOR|SCENARIOS)/;
 const [INCOMPLETE, TIMED_OUT] = [3, 124];
 
-const laneOf = (name) => suites[name].release?.lane ?? 'clock';
+const laneOf = (name) => suites[name].release?.lane ?? 'first';
 const lanesOf = (names) => [...Map.groupBy(names, laneOf)];
 const git = (...words) => spawnSync('git', words, { cwd: root, encoding: 'utf8' }).stdout?.trim() ?? '';
 
@@ -64,7 +64,7 @@ async function resultOf(name, logs, deadline) {
   const log = fs.openSync(file, 'w');
   // timeout ends the suite's whole process group, also when this process dies. 0 means no limit.
   const limited = ['--pdeathsig', 'TERM', 'timeout', String(left === Infinity ? 0 : left)];
-  const nice = ['nice', '-n', laneOf(name) === 'clockless' ? '10' : '0'];
+  const nice = ['nice', '-n', String(suites[name].release?.niceness ?? 0)];
   const command = [...limited, ...nice, process.execPath, 'scripts/run-suite.cjs', name];
   const [status] = await once(spawn('setpriv', command, { cwd: root, stdio: ['ignore', log, log] }), 'exit');
   fs.closeSync(log);

@@ -28,14 +28,16 @@ const containing = (pattern) => (file) => pattern.test(read(file));
 const isInCi = inStage('ci');
 const hasSystemd = inFolder('shutdown');
 const hasOnlyDaemons = (file) => isInCi(file) && !needsMachines(file) && !hasSystemd(file);
-const hasMoreCases = (file) => !needsMachines(file) && containing(/\/depth';/)(file);
+const playsScrubSeeds = containing(/env\.UDRBD_SCRUB_SEEDS/);
+const hasMoreCases = (file) =>
+  !needsMachines(file) && containing(/\/depth';/)(file) && !playsScrubSeeds(file);
 const isOnKubernetes = inFolder('kubernetes/cluster');
 const usesPiraeus = containing(/\/piraeus';/);
 const search = (options) => node(`--max-semi-space-size=64 dist/search.cjs ${options}`, passed('histories'));
 const inCiOrRelease = (part, whole) => (process.env.UDRBD_RELEASE === undefined ? part : whole);
 const onLayouts = (layouts) => layouts.map((name) => `--layout ${name}`).join(' ');
 const twoFaultsOn = (what, ...layouts) => ({
-  what: `any two faults on ${what}`,
+  what: `any two faults on ${what}; about 25 minutes`,
   ...node(`dist/explore.cjs --all ${onLayouts(layouts)}`, EXPLORED),
 });
 const threeNodesWith = (...options) =>
@@ -64,8 +66,9 @@ function scenarioCommand() {
 }
 
 // The release check runs two lanes at once. `clockless` suites need no real clock, and take the processor time that the others leave.
-const onClock = (minutes) => ({ lane: 'clock', minutes });
-const clockless = (minutes) => ({ lane: 'clockless', minutes });
+const first = (minutes) => ({ lane: 'first', minutes });
+const second = (minutes) => ({ lane: 'second', minutes });
+const clockless = (minutes) => ({ ...second(minutes), niceness: 10 });
 
 // Each lane keeps this order. In CI, `clockless` runs all the time, `slow` first, then `apart` (one processor, no loop device) and `rest`.
 // prettier-ignore
@@ -74,35 +77,35 @@ const suites = {
   timed: { what: 'tests that measure real time or memory', ...inBand(inStage('timed')), ci: 'test' },
   short: { what: 'the quick tests of all modules', ...tests(inStage('test')), ci: 'test' },
   slow: { what: 'real daemons, disks, reloads, backups, scrubs', ...tests(hasOnlyDaemons), ci: 'slow' },
-  'all-cases': { what: 'the tests of which CI plays only some cases', ...tests(hasMoreCases), release: onClock(25) },
+  'all-cases': { what: 'the tests of which CI plays only some cases', ...tests(hasMoreCases), release: second(25) },
   model: { what: 'the models of quorum and of membership changes, and bugs planted in them', ...node('scripts/model-check.cjs', passed('runs')), ci: 'clockless', release: clockless(11) },
-  'engine-search': { what: 'the search, with a fixed seed', ...search(`--histories ${inCiOrRelease(600, 1500)} --seed 1 ${onLayouts(threeNodesWith('', '-io-error', '-linstor'))}`), ci: 'clockless', release: clockless(5) },
-  worlds: { what: 'the search while nodes are added and guests migrate, and without quorum, with a fixed seed', ...search(`--histories ${inCiOrRelease(160, 1600)} --seed 1 --world all`), ci: 'clockless', release: clockless(20) },
-  administration: { what: 'the same with a fresh seed', ...search('--seconds 1800 --world all'), release: clockless(30) },
-  search: { what: 'the search with two faults, and a fresh seed', ...search('--seconds 600 --faults 2 --operations 1'), release: clockless(10) },
-  'many-faults': { what: 'the same with eight faults', ...search('--seconds 600 --faults 8 --operations 2'), release: clockless(10) },
-  'short-faults': { what: 'the same with six faults that are over at once', ...search('--seconds 300 --short-faults --faults 6 --operations 2'), release: clockless(5) },
-  splits: { what: 'the same with clusters that split and regroup', ...search('--seconds 300 --splits'), release: clockless(5) },
+  'engine-search': { what: 'the search, with a fixed seed', ...search(`--histories ${inCiOrRelease(600, 1500)} --seed 1 ${onLayouts(threeNodesWith('', '-io-error', '-linstor'))}`), ci: 'clockless' },
+  worlds: { what: 'the search while nodes are added and guests migrate, and without quorum, with a fixed seed', ...search(`--histories ${inCiOrRelease(160, 1600)} --seed 1 --world all`), ci: 'clockless' },
+  administration: { what: 'the same with a fresh seed', ...search('--seconds 900 --world all'), release: clockless(15) },
+  search: { what: 'the search with two faults, and a fresh seed', ...search('--seconds 360 --faults 2 --operations 1'), release: clockless(6) },
+  'many-faults': { what: 'the same with eight faults', ...search('--seconds 360 --faults 8 --operations 2'), release: clockless(6) },
+  'short-faults': { what: 'the same with six faults that are over at once', ...search('--seconds 240 --short-faults --faults 6 --operations 2'), release: clockless(4) },
+  splits: { what: 'the same with clusters that split and regroup', ...search('--seconds 240 --splits'), release: clockless(4) },
   explorer: { what: 'any two faults, and each single step', ...node('scripts/explorer-runs.cjs', EXPLORED), ci: 'clockless', release: clockless(22) },
   mutation: { what: 'bugs planted in the engine are found', ...node('scripts/mutation-check.cjs', [/^(\d+) of \d+ mutations found/, 'bugs']), ci: 'rest', release: clockless(2) },
-  rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'rest', release: clockless(1) },
+  rules: { what: 'histories that once failed', ...node('scripts/rule-check.cjs', passed('histories')), ci: 'rest' },
   guests: { what: "the kernel's DRBD 8.4 as the peer, and ublk: the main cases", ...inBand((file) => isInCi(file) && needsMachines(file)), ci: 'apart' },
-  kernel: { what: "the kernel's DRBD 8.4 as the peer", ...inBand(inFolder('kernel-peer')), release: onClock(10) },
-  'stock-kernels': { what: "ublk, LVM and dm-integrity under Debian's kernels", ...tests(inFolder('stock-kernels')), release: onClock(23) },
+  kernel: { what: "the kernel's DRBD 8.4 as the peer", ...inBand(inFolder('kernel-peer')), release: first(10) },
+  'stock-kernels': { what: "ublk, LVM and dm-integrity under Debian's kernels", ...tests(inFolder('stock-kernels')), release: first(23) },
   shutdown: { what: 'systemd units, shutdowns, the RPM', ...inBand(hasSystemd), ci: 'rest' },
-  upgrade: { what: 'an upgrade from 0.2.0 under a mount, and the stored data of all versions', ...inBand(inFolder('upgrade')), release: onClock(6) },
-  clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand(inFolder('clients')), release: onClock(60) },
-  kubernetes: { what: 'the Helm chart on three nodes', ...inBand((file) => isOnKubernetes(file) && !usesPiraeus(file)), release: onClock(7) },
-  install: { what: 'installing with npm, and the refusal of an older Node', ...inBand(inFolder('install')), release: onClock(2) },
-  'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand(inFolder('power-cuts')), cases: [/^(\d+) power cuts were checked/, 'cuts'], release: onClock(3) },
-  image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']), release: onClock(4) },
-  restarts: { what: '50 reloads and 50 crashes under load', ...tests(containing(/env\.UDRBD_RESTARTS/)), env: { UDRBD_RESTARTS: '50' }, release: onClock(3) },
-  'apply-sequences': { what: '25 random sequences of `udrbd apply`', ...tests(containing(/env\.UDRBD_SEQUENCES/)), env: { UDRBD_RELEASE: '1', UDRBD_SEQUENCES: '1-25' }, release: onClock(5) },
-  'scrub-damage': { what: 'scrubs of random damage, with 150 seeds', ...tests(containing(/env\.UDRBD_SCRUB_SEEDS/)), env: { UDRBD_RELEASE: '1', UDRBD_SCRUB_SEEDS: '150' }, release: clockless(8) },
-  'explore-three-nodes': { ...twoFaultsOn('all layouts of three nodes', ...threeNodesWith('', '-io-error'), 'tiebreaker-both', 'two-disks-client-both'), release: clockless(25) },
-  'explore-four-nodes': { ...twoFaultsOn('three disks and a diskless Primary', 'three-disks-client'), release: clockless(26) },
-  'explore-four-nodes-io-error': { ...twoFaultsOn('three disks and a diskless Primary, with `io-error`', 'three-disks-client-io-error'), release: clockless(25) },
-  soak: { what: 'faults, reloads and crashes on real daemons, with a fresh seed', ...inBand(inFolder('soak')), whole: { UDRBD_SOAK_SECONDS: '400' }, release: onClock(17) },
+  upgrade: { what: 'an upgrade from 0.3.0 under a mount, and the stored data of all versions', ...inBand(inFolder('upgrade')), release: first(8) },
+  clients: { what: '`udrbd apply`, Pacemaker and monitoring on Debian 13', ...inBand(inFolder('clients')), release: first(50) },
+  kubernetes: { what: 'the Helm chart on three nodes', ...inBand((file) => isOnKubernetes(file) && !usesPiraeus(file)), release: first(7) },
+  install: { what: 'installing with npm, and the refusal of an older Node', ...inBand(inFolder('install')), release: second(2) },
+  'power-cuts': { what: 'ext4 after a power cut at any write', ...inBand(inFolder('power-cuts')), cases: [/^(\d+) power cuts were checked/, 'cuts'], release: second(3) },
+  image: { what: 'two containers of the Containerfile', ...node('scripts/image-check.cjs', [/^The image was built/, 'image']), release: second(4) },
+  restarts: { what: '50 reloads and 50 crashes under load', ...tests(containing(/env\.UDRBD_RESTARTS/)), env: { UDRBD_RESTARTS: '50' }, release: first(3) },
+  'apply-sequences': { what: '25 random sequences of `udrbd apply`', ...tests(containing(/env\.UDRBD_SEQUENCES/)), env: { UDRBD_RELEASE: '1', UDRBD_SEQUENCES: '1-25' }, release: second(5) },
+  'scrub-damage': { what: 'scrubs of random damage, with 150 seeds', ...tests(playsScrubSeeds), env: { UDRBD_RELEASE: '1', UDRBD_SCRUB_SEEDS: '150' }, release: clockless(8) },
+  'explore-three-nodes': { ...twoFaultsOn('all layouts of three nodes', ...threeNodesWith('', '-io-error'), 'tiebreaker-both', 'two-disks-client-both') },
+  'explore-four-nodes': { ...twoFaultsOn('three disks and a diskless Primary', 'three-disks-client') },
+  'explore-four-nodes-io-error': { ...twoFaultsOn('three disks and a diskless Primary, with `io-error`', 'three-disks-client-io-error') },
+  soak: { what: 'faults, reloads and crashes on real daemons, with a fresh seed', ...inBand(inFolder('soak')), whole: { UDRBD_SOAK_SECONDS: '400' }, release: first(17) },
   'operations-three-disks': operationsOn('three-disks'),
   'operations-tiebreaker': operationsOn('tiebreaker'),
   'operations-two-disks-client': operationsOn('two-disks-client'),

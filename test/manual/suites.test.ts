@@ -45,15 +45,10 @@ test('each suite of jest has a test file', () => {
   expect(empty.map(([name]) => name)).toEqual([]);
 });
 
-test.each(['clock', 'clockless'])(
-  "the release check's lane %s is planned for less than four hours",
-  (lane) => {
-    const minutes = Object.values(suites).map(({ release }) =>
-      release?.lane === lane ? release.minutes : 0,
-    );
-    expect(minutes.reduce((sum, one) => sum + one)).toBeLessThan(240);
-  },
-);
+test.each(['first', 'second'])("the release check's lane %s is planned for at most two hours", (lane) => {
+  const minutes = Object.values(suites).map(({ release }) => (release?.lane === lane ? release.minutes : 0));
+  expect(minutes.reduce((sum, one) => sum + one)).toBeLessThanOrEqual(120);
+});
 
 test('each search in CI has a fixed seed and a fixed length', () => {
   const searches = Object.values(suites).filter((one) => one.ci && one.command.includes('dist/search.cjs'));
@@ -71,8 +66,8 @@ describe('the release check', () => {
       path.join(folder, 'scripts/suites.cjs'),
       `const suite = (script, more) => ({ command: ['sh', '-c', script], cases: [/^(\\d+) ok/, 'cases'], ...more });
       exports.suites = {
-        good: suite('echo 7 ok', { release: { lane: 'clockless' } }),
-        bad: suite('echo 7 ok; exit 3', { release: { lane: 'clock' } }),
+        good: suite('echo 7 ok', { release: { lane: 'second' } }),
+        bad: suite('echo 7 ok; exit 3', { release: { lane: 'first' } }),
         empty: suite('true'),
         lacking: suite('echo 7 ok; echo SKIPPED: fio'),
         outside: suite('echo 7 ok', { needs: 'UDRBD_ABSENT' }),

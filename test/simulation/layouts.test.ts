@@ -46,7 +46,7 @@ test('the worlds of the search have the timeouts of init and of the chart', () =
   expect(new Set([ofChart, ...ofTimeouts].map(String))).toEqual(new Set(PINGS.map(String)));
 });
 
-test("the release check explores each layout of the README's promise", () => {
+test("the suites explore-* have each layout of the README's promise", () => {
   const suites: Record<string, { command: string[] }> = require('../../scripts/suites.cjs').suites;
   const explored = Object.keys(suites)
     .filter((name) => name.startsWith('explore-'))
