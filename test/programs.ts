@@ -9,10 +9,10 @@ const mustBeInstalled = process.env.CI === 'true' && process.getuid?.() === 0;
 
 export function reportMissing(what: string): void {
   if (!mustBeInstalled) process.stderr.write(`SKIPPED: not installed: ${what}\n`);
-  else
-    test(`${what} is installed`, () => {
-      throw new Error(`${what} is missing. Add its package to the list in .ci/run.`);
-    });
+  // A skipped test has .ci/run run this file again, with the programs.
+  (mustBeInstalled ? test : test.skip)(`${what} is installed`, () => {
+    throw new Error(`${what} is missing. Add its package to the list in .ci/run.`);
+  });
 }
 
 function exists(program: string): boolean {
@@ -31,3 +31,7 @@ export function areInstalled(...programs: readonly string[]): boolean {
 export function withPrograms(...programs: readonly string[]): jest.It {
   return areInstalled(...programs) ? test : test.skip;
 }
+
+/** Debian's Python with libnbd. */
+export const hasPythonNbd = (): boolean =>
+  areInstalled('/usr/bin/python3', '/usr/lib/python3/dist-packages/nbd.py');

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { reportMissing } from '../programs';
+import { withPrograms } from '../programs';
 import { currentTree } from './current-release';
 
 const bin = path.join(__dirname, '../../bin');
@@ -41,16 +41,10 @@ function isOf922(place: string): boolean {
   return fs.readFileSync(script, 'utf8').includes('drbdsetup_events2_instrumented');
 }
 
-function missing(): string | undefined {
-  if (folder === undefined) return 'DRBD_UTILS_TESTS is not set';
-  return [clitest, '/usr/bin/jq'].find((file) => !fs.existsSync(file));
-}
+if (folder === undefined)
+  process.stderr.write("SKIPPED: drbd-utils' own test files: DRBD_UTILS_TESTS is not set\n");
 
-const reason = missing();
-if (folder === undefined) process.stderr.write(`SKIPPED: drbd-utils' own test files: ${reason}\n`);
-else if (reason !== undefined) reportMissing(reason);
-
-(reason === undefined ? test : test.skip)(
+(folder === undefined ? test.skip : withPrograms(clitest, '/usr/bin/jq'))(
   "drbd-utils' own test files for drbdadm and drbdmeta pass",
   () => {
     const copy = fs.mkdtempSync(path.join(os.tmpdir(), 'drbd-utils-tests-'));

@@ -4,14 +4,12 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
-import { REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
+import { REFERENCE, hasReference } from '../drbdmeta/compare-with-reference';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
 import { goldenImages, goldenRegion } from '../metadata/golden-images';
-import { reportMissing } from '../programs';
 
-const missing = referenceMissing();
-if (missing !== undefined) reportMissing(missing);
-const compare = missing === undefined ? test : test.skip;
+const isInstalled = hasReference();
+const compare = isInstalled ? test : test.skip;
 
 const scratch = new ScratchHost();
 afterAll(() => scratch.remove());
@@ -124,8 +122,8 @@ compare('odd command lines get the complaint and status of the reference', async
   expect(lines.length).toBeGreaterThanOrEqual(70);
 });
 
-const root = process.getuid?.() === 0 && missing === undefined;
-if (!root && missing === undefined) process.stderr.write('SKIPPED: files of v06 need root\n');
+const root = process.getuid?.() === 0 && isInstalled;
+if (!root && isInstalled) process.stderr.write('SKIPPED: files of v06 need root\n');
 
 /** The reference has the files of v06 in a fixed folder. */
 (root ? test : test.skip)('every command on a counter file of v06 answers as the reference', async () => {

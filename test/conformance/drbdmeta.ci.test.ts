@@ -1,10 +1,8 @@
-import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
+import { compareGenerated, hasReference, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
-import { reportMissing } from '../programs';
 
-const missing = referenceMissing();
-if (missing !== undefined) reportMissing(missing);
-const compare = missing === undefined ? test : test.skip;
+const isInstalled = hasReference();
+const compare = isInstalled ? test : test.skip;
 
 const IMAGES = Number(process.env.DRBDMETA_IMAGES ?? 20);
 const FIRST_SEED = Number(process.env.DRBDMETA_SEED ?? 1);

@@ -17,15 +17,13 @@ import {
   type Geometry,
 } from './generated-images';
 import { runHere, type ScratchHost } from './scratch-host';
+import { areInstalled } from '../programs';
 
 export const REFERENCE = '/usr/sbin/drbdmeta';
 
 /** Why the reference cannot be compared with, or undefined. */
 /** The path of the real drbdmeta if it is not installed. */
-export function referenceMissing(): string | undefined {
-  if (!fs.existsSync(REFERENCE)) return REFERENCE;
-  return undefined;
-}
+export const hasReference = (): boolean => areInstalled(REFERENCE);
 
 /**
  * The reference keeps one last-known size for all devices without a minor; tests that run at the same time would meet

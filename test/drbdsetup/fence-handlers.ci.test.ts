@@ -7,13 +7,12 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer } from './two-hosts';
-import { reportMissing } from '../programs';
+import { areInstalled } from '../programs';
 
 const fence = '/usr/lib/drbd/crm-fence-peer.9.sh';
 const unfence = '/usr/lib/drbd/crm-unfence-peer.9.sh';
 const functions = '/usr/lib/ocf/resource.d/linbit/drbd.shellfuncs.sh';
-const possible = TwoHosts.possible && [fence, unfence, functions].every((file) => fs.existsSync(file));
-if (!possible) reportMissing('the fence handlers of drbd-utils');
+const possible = TwoHosts.possible && areInstalled(fence, unfence, functions);
 
 const [placedReachable, peerUnreachable, placedFenced] = [4, 5, 7];
 const online = 'in_ccm="true" crmd="online" join="member" expected="member"';

@@ -7,13 +7,11 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer, type Host } from './two-hosts';
-import { reportMissing } from '../programs';
+import { areInstalled } from '../programs';
 
 const agent = '/usr/lib/ocf/resource.d/linbit/drbd';
 const functions = process.env.OCF_FUNCTIONS_DIR ?? '/usr/lib/ocf/lib/heartbeat';
-const possible =
-  TwoHosts.possible && fs.existsSync(agent) && fs.existsSync(path.join(functions, 'ocf-shellfuncs'));
-if (!possible) reportMissing('ocf:linbit:drbd with ocf-shellfuncs (resource-agents)');
+const possible = TwoHosts.possible && areInstalled(agent, path.join(functions, 'ocf-shellfuncs'));
 
 /** bash's test: /proc/drbd is there, and a device node for every minor the daemon has. */
 const testStandIn = `test() {

@@ -6,12 +6,10 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { until } from '../until';
 import { hosts, TwoHosts, type Answer } from './two-hosts';
-import { reportMissing, withPrograms } from '../programs';
+import { withPrograms } from '../programs';
 import { copiesMounts } from '../mount-turns';
 
 copiesMounts();
-
-if (!TwoHosts.possible) reportMissing('/usr/sbin/drbdadm');
 
 (TwoHosts.possible ? describe : describe.skip)('unmodified clients of DRBD 9.22', () => {
   let pair: TwoHosts;

@@ -9,6 +9,7 @@ import path from 'node:path';
 import { buildSync } from 'esbuild';
 import { endDaemons } from '../end-daemons';
 import { withKoffi } from '../with-koffi';
+import { areInstalled } from '../programs';
 
 const root = path.join(__dirname, '../..');
 const drbdadm = '/usr/sbin/drbdadm';
@@ -27,7 +28,7 @@ const PORT = 10_000 + (process.pid % 20_000);
 
 export class TwoHosts {
   /** Whether the real drbdadm is installed. */
-  static readonly possible = fs.existsSync(drbdadm);
+  static readonly possible = areInstalled(drbdadm);
 
   readonly folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-clients-'));
   readonly configuration = path.join(this.folder, 'drbd.conf');

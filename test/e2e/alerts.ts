@@ -4,8 +4,9 @@ import fs from 'node:fs';
 import http from 'node:http';
 import path from 'node:path';
 import { type LabHost } from '../../src/lab/lab-host';
+import { areInstalled } from '../programs';
 
-export const hasPromtool = spawnSync('promtool', ['--version']).status === 0;
+export const hasPromtool = areInstalled('promtool');
 const rules = path.join(__dirname, '../../packaging/drbd-alerts.yml');
 
 export function exportedBy({ runDirectory }: LabHost): Promise<string> {

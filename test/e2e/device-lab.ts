@@ -3,9 +3,9 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { findProgram } from '../../src/daemon/block-device/run-program';
 import { Running } from '../running';
 import { LabDriver, untilMatches } from './lab-driver';
+import { withPrograms } from '../programs';
 
 export const bin = path.join(__dirname, '../../bin');
 /** `on` is `udrbd lab exec` without the start of another Node. */
@@ -18,10 +18,9 @@ on() {
 
 /** `test`, or `test.skip` with a message where the machine lacks something. */
 export function testWith(what: string, programs: readonly string[], lacking?: string): typeof test {
-  const absent = programs.find((name) => findProgram(name) === undefined);
-  const missing = whatIsMissing() ?? (absent && `${absent} is not installed`) ?? lacking;
+  const missing = whatIsMissing() ?? lacking;
   if (missing !== undefined) process.stderr.write(`SKIPPED: no test of ${what}: ${missing}\n`);
-  return missing === undefined ? test : test.skip;
+  return missing === undefined ? withPrograms(...programs) : test.skip;
 }
 
 /** FUSE sends requests again from Linux 6.9 on. */

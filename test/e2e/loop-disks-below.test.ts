@@ -7,18 +7,14 @@ import { labConfiguration } from '../../src/lab/lab-configuration';
 import { deviceSocket } from '../../src/lab/lab-host';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { Cluster } from './cluster';
+import { areInstalled, hasPythonNbd } from '../programs';
 
 const MiB = 1024 * 1024;
 const sh = (command: string, ...words: readonly string[]): string =>
   execFileSync(command, words, { encoding: 'utf8', stdio: ['ignore', 'pipe', 'pipe'] }).trim();
 
 function whatIsMissing(): string | undefined {
-  for (const [program, ...words] of [
-    ['losetup', '--version'],
-    ['blkdiscard', '--version'],
-    ['/usr/bin/python3', '-c', 'import nbd'],
-  ] as const)
-    if (spawnSync(program, words).status !== 0) return `no ${[program, ...words].join(' ')}`;
+  if (!areInstalled('losetup', 'blkdiscard') || !hasPythonNbd()) return 'a program is not installed';
   return spawnSync('losetup', ['-f']).status === 0 ? undefined : 'not root, or no loop devices';
 }
 const missing = whatIsMissing();

@@ -4,13 +4,15 @@ import { labConfiguration } from '../../src/lab/lab-configuration';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { copiesMounts } from '../mount-turns';
+import { areInstalled } from '../programs';
 
 copiesMounts();
 
 const NAME = `udrbd-test-${process.pid}`;
 const INSIDE = ['nsenter', `--net=/run/netns/${NAME}`];
 const ip = (...words: readonly string[]): unknown => execFileSync('ip', words);
-const isPossible = spawnSync('unshare', ['--net', '--mount', 'ip', 'link']).status === 0;
+const isPossible =
+  areInstalled('ip') && spawnSync('unshare', ['--net', '--mount', 'ip', 'link']).status === 0;
 if (!isPossible) process.stderr.write('SKIPPED: no test of network namespaces: not root, or no ip\n');
 
 async function connectAndDelete(cluster: Cluster): Promise<void> {

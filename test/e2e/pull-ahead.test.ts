@@ -4,12 +4,10 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { type LabHost } from '../../src/lab/lab-host';
-import { reportMissing } from '../programs';
 import { hasOpenssl, makeCertificates } from '../security/certificates';
 import { until } from '../until';
 import { Cluster } from './cluster';
 
-if (!hasOpenssl) reportMissing('openssl');
 const withOpenssl = hasOpenssl ? test : test.skip;
 
 const MiB = 1024 * 1024;

@@ -8,9 +8,7 @@ import { Role } from '../../src/contract/states';
 import { programDirectory } from '../../src/lab/lab-host';
 import { sampleSnapshot } from '../contract/sample-snapshot';
 import { hasTerminal, Terminal } from './terminal';
-import { reportMissing } from '../programs';
 
-if (!hasTerminal) reportMissing('tmux');
 const inTerminal = hasTerminal ? describe : describe.skip;
 
 inTerminal('status --watch', () => {

@@ -1,8 +1,9 @@
 /** A program in a real terminal: tmux has it, types and reads the screen. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { until } from '../until';
+import { areInstalled } from '../programs';
 
-export const hasTerminal = spawnSync('tmux', ['-V']).status === 0;
+export const hasTerminal = areInstalled('tmux');
 
 export class Terminal {
   private readonly server: string;

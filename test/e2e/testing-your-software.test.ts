@@ -1,9 +1,9 @@
 /** docs/testing-your-software.md, action.yml and the template for GitLab: what they tell users to run is run here. */
-import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
 import { type Ended, endOf, LabUser } from './lab-user';
+import { areInstalled } from '../programs';
 
 const root = path.resolve(__dirname, '../..');
 const read = (name: string): string => fs.readFileSync(path.join(root, name), 'utf8');
@@ -20,10 +20,11 @@ describe('the page on testing your software', () => {
     ...read('docs/testing-your-software.md').matchAll(/^## ([^\n]*)$|^```(\w+)\n(.*?)^```$/gms),
   ];
   let heading = '';
-  const has = (program: string): boolean => spawnSync('which', [program]).status === 0;
   const lacks = (code: string): string | undefined => {
     if (code.includes('--block-devices')) return whatIsMissing();
-    return ['nbdcopy', 'python3', 'go'].find((name) => new RegExp(`\\b${name} `).test(code) && !has(name));
+    return ['nbdcopy', 'python3', 'go'].find(
+      (name) => new RegExp(`\\b${name} `).test(code) && !areInstalled(name),
+    );
   };
   for (const [, title, language = '', code = ''] of blocks) {
     if (title !== undefined) heading = title;

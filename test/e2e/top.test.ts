@@ -10,9 +10,7 @@ import { sampleSnapshot } from '../contract/sample-snapshot';
 import { until } from '../until';
 import { Cluster } from './cluster';
 import { hasTerminal, Terminal } from './terminal';
-import { reportMissing } from '../programs';
 
-if (!hasTerminal) reportMissing('tmux');
 const inTerminal = hasTerminal ? describe : describe.skip;
 const drbdadm = path.join(programDirectory(), 'drbdadm');
 

@@ -4,8 +4,6 @@ import path from 'node:path';
 import { type LabHost } from '../../src/lab/lab-host';
 import { complaintOfPromtool, exportedBy, hasPromtool } from './alerts';
 import { Cluster } from './cluster';
-import { untilMatches } from './lab-driver';
-import { reportMissing } from '../programs';
 
 const MiB = 1024 * 1024;
 const resources = ['r0', 'r1', 'r2', 'r3'] as const;
@@ -59,7 +57,7 @@ async function why(index: number, resource: Resource): Promise<string> {
   return (await drbdadm(index, 'why', resource)).replaceAll(/\s+/g, ' ');
 }
 const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> =>
-  untilMatches(wanted, () => why(index, resource));
+  cluster.untilWhy(index, resource, wanted);
 /** What the hosts exported in some of these states, for the test of the alerts. */
 const kept: Parameters<typeof complaintOfPromtool>[1][number][] = [];
 async function keep(index: number, resource: Resource, ...alerts: readonly string[]): Promise<void> {
@@ -254,7 +252,6 @@ test('no good disk is within reach', async () => {
   await untilWhy(0, 'r2', WELL);
 });
 
-if (!hasPromtool) reportMissing('promtool');
 (hasPromtool ? test : test.skip)(
   'each alert fires for what the hosts exported meanwhile, and only then',
   () => {

@@ -4,6 +4,7 @@ import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
 import { diskChanges } from '../../src/lab/disk-failures';
+import { withPrograms } from '../programs';
 
 const root = path.resolve(__dirname, '../..');
 const directory = fs.realpathSync(fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-completion-')));
@@ -32,7 +33,8 @@ const ZSH = `compdef() { :; }; compset() { :; }; compadd() { print -rl -- \${(P)
 describe.each([
   ['bash', (...words: string[]) => linesOf('bash', '--norc', '-c', BASH, script('udrbd'), ...words)],
   ['zsh', (...words: string[]) => linesOf('zsh', '-fc', ZSH, script('_udrbd'), ...words)],
-])('%s', (_, offered) => {
+])('%s', (shell, offered) => {
+  const test = withPrograms(shell);
   test('offers the commands that the help lists', () => {
     const help = linesOf('udrbd', '--help');
     const listed = help

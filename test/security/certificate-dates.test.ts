@@ -10,10 +10,8 @@ import {
 } from '../../src/daemon/network/certificate-dates';
 import { type Cluster } from '../../src/setup/cluster';
 import { certificates } from '../../src/setup/init/certificates';
-import { reportMissing } from '../programs';
 import { hasOpenssl } from './certificates';
 
-if (!hasOpenssl) reportMissing('openssl');
 const DAY = 24 * 3_600_000;
 afterEach(() => jest.restoreAllMocks());
 

@@ -2,6 +2,7 @@
 import { spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import path from 'node:path';
+import { areInstalled } from '../programs';
 
 const KEY = ['-newkey', 'ec', '-pkeyopt', 'ec_paramgen_curve:prime256v1', '-nodes'];
 
@@ -13,7 +14,7 @@ export interface Wanted {
   readonly usage: readonly ('serverAuth' | 'clientAuth')[];
 }
 
-export const hasOpenssl = spawnSync('openssl', ['version']).status === 0;
+export const hasOpenssl = areInstalled('openssl');
 
 const opensslIn =
   (folder: string) =>

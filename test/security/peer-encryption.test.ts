@@ -8,9 +8,7 @@ import { type ByteStream, type Endpoint, Errno, type StreamReceiver } from '../.
 import { throwing } from '../daemon/port-waiters';
 import { until } from '../until';
 import { hasOpenssl, makeCertificates } from './certificates';
-import { reportMissing } from '../programs';
 
-if (!hasOpenssl) reportMissing('openssl');
 const nowhere: Endpoint = { family: 'ipv4', host: '127.0.0.1', port: 0 };
 const queue = new InputQueue(throwing);
 

@@ -9,10 +9,8 @@ import { NbdClient } from '../../src/lab/nbd-client';
 import { makeReady } from '../../src/lab/ready-cluster';
 import { Cluster } from '../e2e/cluster';
 import { until } from '../until';
-import { reportMissing } from '../programs';
 import { hasOpenssl, makeCertificates, revocationList, type Wanted } from './certificates';
 
-if (!hasOpenssl) reportMissing('openssl');
 const withOpenssl = hasOpenssl ? test : test.skip;
 
 let folder: string;

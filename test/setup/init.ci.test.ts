@@ -16,6 +16,7 @@ import { removeCommand } from '../../src/setup/remove/remove-command';
 import { unitsCommand } from '../../src/udrbd/units-command';
 import { hasTerminal, Terminal } from '../e2e/terminal';
 import { Machines } from './machines';
+import { areInstalled } from '../programs';
 
 let machines: Machines;
 beforeEach(async () => {
@@ -74,7 +75,7 @@ describe.each(Object.entries(layouts))('%s', (_, given) => {
   });
 
   const real = '/usr/sbin/drbdadm';
-  const hasReal = fs.existsSync(real) && fs.readFileSync(real).includes('\x7fELF');
+  const hasReal = areInstalled(real) && fs.readFileSync(real).includes('\x7fELF');
   (hasReal ? test : test.skip)("LINBIT's drbdadm reads it", async () => {
     const calls = await machines.must('n1', real, '-c', written(resourceFile(cluster)), '-d', 'up', 'all');
     expect(calls.match(/ new-peer /g)).toHaveLength(cluster.nodes.length - 1);

@@ -8,8 +8,8 @@ import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { whatIsMissing } from '../../src/daemon/block-device/block-device-settings';
-import { findProgram } from '../../src/daemon/block-device/run-program';
 import { until } from '../until';
+import { areInstalled } from '../programs';
 
 const execute = promisify(execFile);
 const SOURCES = path.resolve(__dirname, '../..');
@@ -42,9 +42,7 @@ function cgroups(): string | undefined {
 export function whatIsMissingToBoot(): string | undefined {
   const missing = whatIsMissing();
   if (missing !== undefined) return missing;
-  const absent = tools.find((name) => findProgram(name) === undefined);
-  if (absent !== undefined) return `${absent} is not installed`;
-  if (!fs.existsSync('/lib/systemd/systemd')) return 'systemd is not installed';
+  if (!areInstalled(...tools, '/lib/systemd/systemd')) return 'a program is not installed';
   const top = cgroups();
   if (top === undefined) return 'there are no cgroups of version 2';
   const probe = path.join(top, `udrbd-probe-${process.pid}`);

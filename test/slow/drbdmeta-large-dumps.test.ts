@@ -5,14 +5,12 @@ import { spawnSync } from 'node:child_process';
 import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { computeLayout, INDEX_INTERNAL } from '../../src/metadata/layout';
-import { commonText, REFERENCE, referenceMissing } from '../drbdmeta/compare-with-reference';
+import { commonText, REFERENCE, hasReference } from '../drbdmeta/compare-with-reference';
 import { Random } from '../drbdmeta/generated-images';
 import { runHere, ScratchHost } from '../drbdmeta/scratch-host';
-import { reportMissing } from '../programs';
 
-const missing = referenceMissing();
-if (missing !== undefined) reportMissing(missing);
-const compare = missing === undefined ? test : test.skip;
+const isInstalled = hasReference();
+const compare = isInstalled ? test : test.skip;
 
 const GIB = 2 ** 30;
 let scratch: ScratchHost;

@@ -1,11 +1,9 @@
 /** More images for the conformance test: 400 for a release. */
-import { compareGenerated, referenceMissing, type Tally } from '../drbdmeta/compare-with-reference';
+import { compareGenerated, hasReference, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
-import { reportMissing } from '../programs';
 
-const missing = referenceMissing();
-if (missing !== undefined) reportMissing(missing);
-const compare = missing === undefined ? test : test.skip;
+const isInstalled = hasReference();
+const compare = isInstalled ? test : test.skip;
 
 const BATCH = 100;
 const batches = Array.from({ length: 4 }, (_, i) => 10_000 + i * BATCH);

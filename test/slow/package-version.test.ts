@@ -2,10 +2,10 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
+import { areInstalled } from '../programs';
 
 const root = path.resolve(__dirname, '../..');
-const hasDpkg = spawnSync('dpkg-deb', ['--version']).status === 0;
-if (!hasDpkg) process.stderr.write('SKIPPED: the version of the package: dpkg-deb is not installed\n');
+const hasDpkg = areInstalled('dpkg-deb');
 
 const run = (program: string, ...words: readonly string[]): string =>
   execFileSync(program, words, {

@@ -8,7 +8,6 @@ import { ask as runOn } from '../../src/lab/run-on-host';
 import { ask } from '../../src/proxy/control/client';
 import { QuickLab, well } from '../e2e/quick-lab';
 import { playScenes, scene } from '../e2e/scenes';
-import { reportMissing } from '../programs';
 import { hasOpenssl, makeCertificates } from '../security/certificates';
 import { until } from '../until';
 
@@ -133,7 +132,7 @@ if (hasOpenssl) {
     await buffered.drbdadm('alice', 'secondary', 'r0');
     expect(buffered.log('alice')).not.toContain('Connected ->');
   });
-} else reportMissing('openssl');
+}
 
 const ahead = ['protocol=A', 'on-congestion=pull-ahead', 'congestion-fill=2M', 'resync-rate=100M'];
 const three = new QuickLab({ proxy: true, size: 32 * MiB, option: ahead });

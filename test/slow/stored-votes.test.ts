@@ -1,7 +1,6 @@
 /** Stored votes on real daemons: what they prevent, and what they must not. */
 import fs from 'node:fs';
 import path from 'node:path';
-import { untilMatches } from '../e2e/lab-driver';
 import { LabUser } from '../e2e/lab-user';
 import { until } from '../until';
 
@@ -36,7 +35,7 @@ const votesOf = (host: string): string => path.join(directory, host, 'run/lib/vo
 const diskOf = (host: string): string => path.join(directory, host, 'disk');
 const why = async (host: string): Promise<string> =>
   (await user.attempt('exec', host, '--', 'drbdadm', 'why', 'r0')).text.replace(/\s+/g, ' ');
-const untilWhy = (host: string, text: RegExp): Promise<void> => untilMatches(text, () => why(host));
+const untilWhy = (host: string, text: RegExp): Promise<void> => user.untilWhy(host, 'r0', text);
 
 async function up(...layout: readonly string[]): Promise<void> {
   await user.must('up', '--size', '8M', ...layout, ...OPTIONS.flatMap((option) => ['--option', option]));

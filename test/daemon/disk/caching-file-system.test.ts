@@ -8,9 +8,11 @@ import { mountsFileSystems } from '../../mount-turns';
 import { asRoot, run, Storage } from '../../storage';
 import { until } from '../../until';
 import { diskDone, mustOpen, throwing } from '../port-waiters';
+import { areInstalled } from '../../programs';
 
 mountsFileSystems();
 
+const it = areInstalled('nbdkit', 'nbdinfo', 'nbdfuse') ? asRoot : test.skip;
 const BLOCK = 4096;
 const storage = new Storage();
 afterEach(() => storage.clear());
@@ -37,7 +39,7 @@ async function cachedFile(): Promise<{ file: string; image: string }> {
 }
 
 describe.each(['auto', 'threads', 'cached'] as const)('with the disk I/O %s', (io) => {
-  asRoot.each(['a flush', 'FUA'])('each commit by %s is below the cache when it completes', async (way) => {
+  it.each(['a flush', 'FUA'])('each commit by %s is below the cache when it completes', async (way) => {
     const { file, image } = await cachedFile();
     const disk = await mustOpen(new FileDisks(new InputQueue(throwing), undefined, io), file);
     storage.afterwards(() => diskDone((w) => disk.close(w)));

@@ -1,5 +1,5 @@
 /** The NBD server under libnbd: every command and option that a client can give, well-formed or not. */
-import { execFile, spawnSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -10,12 +10,11 @@ import { NbdServer } from '../../../src/daemon/nbd/nbd-server';
 import { until } from '../../until';
 import { throwing } from '../port-waiters';
 import { MemoryDevice } from './memory-device';
-import { reportMissing } from '../../programs';
+import { hasPythonNbd } from '../../programs';
 
 // The distribution's own Python: libnbd's module belongs to it.
 const python = '/usr/bin/python3';
-const present = spawnSync(python, ['-c', 'import nbd']).status === 0;
-if (!present) reportMissing('python3-libnbd');
+const present = hasPythonNbd();
 const withShell = present ? test : test.skip;
 
 const MiB = 1024 * 1024;
