@@ -10,23 +10,22 @@ const loaders = require(bundle);
 const loaded = new Map();
 const withoutGetters = (exported) => Object.defineProperty({ ...exported }, '__esModule', { value: true });
 
-/** The sandbox has its own error classes. With this, `instanceof` there also knows the errors that the bundle throws. */
-function acceptOuterErrors(sandbox) {
+/** The sandbox has its own error classes. With this, `instanceof` knows an error on whichever side it was made. */
+function acceptForeignErrors(realm) {
   for (const name of ['Error', 'RangeError', 'TypeError'])
-    Object.defineProperty(sandbox[name], Symbol.hasInstance, {
+    Object.defineProperty(realm[name], Symbol.hasInstance, {
       value(error) {
-        return (
-          Function.prototype[Symbol.hasInstance].call(this, error) ||
-          (this === sandbox[name] && error instanceof globalThis[name])
-        );
+        const isAlike = this === realm[name] && Error.isError(error) && ['Error', error.name].includes(name);
+        return isAlike || Function.prototype[Symbol.hasInstance].call(this, error);
       },
     });
 }
+acceptForeignErrors(globalThis);
 
 exports.default = class extends Runtime {
   constructor(config, environment, ...rest) {
     super(config, environment, ...rest);
-    acceptOuterErrors(environment.global);
+    acceptForeignErrors(environment.global);
   }
   requireModuleOrMock(from, name) {
     const file = `${path.resolve(from, '..', name)}.ts`;
