@@ -6,10 +6,10 @@ import { DISK, type TestHost } from './two-hosts';
 const mediumOf = (host: TestHost) => host.machine.medium(DISK);
 const runFull = (host: TestHost) => Object.assign(mediumOf(host), { hanging: [], isOutOfRoom: true });
 
-function writing(net: object) {
+function writing(net: object, diskTimeout = 60) {
   const cluster = new QuorumCluster({ disks: 3, net });
   const [a] = cluster.named;
-  a.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': 60 }, setDefaults: false });
+  a.must({ command: 'disk-options', minor: 0, options: { 'disk-timeout': diskTimeout }, setDefaults: false });
   cluster.promote(a);
   cluster.write(a, 0, 1);
   return cluster;
@@ -39,4 +39,30 @@ test('a Primary that alone is full goes on with the disks of its peers', () => {
   runFull(a);
   cluster.expectDone(cluster.beginWrite(a, 0, 2));
   expect(a.disk).toBeLessThanOrEqual(DiskState.Failed);
+});
+
+test('without a disk-timeout it does so after half a minute, and says why', () => {
+  const cluster = writing({}, 0);
+  const [a] = cluster.named;
+  runFull(a);
+  const pending = cluster.beginWrite(a, 0, 2);
+  cluster.world.run(25_000);
+  expect(a.disk).toBe(DiskState.UpToDate);
+  cluster.world.run(10_000);
+  expect(a.engine.facts('r0')[0]?.volumes[0]?.refusal?.kind).toBe('disk-full');
+  cluster.expectDone(pending);
+});
+
+test('without a disk-timeout it keeps a disk that it needs for quorum', () => {
+  const cluster = writing({}, 0);
+  const [a, , c] = cluster.named;
+  c.machine.stop('process-killed');
+  cluster.world.run(30_000);
+  cluster.write(a, 0, 2);
+  runFull(a);
+  const pending = cluster.beginWrite(a, 0, 3);
+  cluster.world.run(100_000);
+  mediumOf(a).stopHanging();
+  cluster.expectDone(pending);
+  expect(a.disk).toBe(DiskState.UpToDate);
 });

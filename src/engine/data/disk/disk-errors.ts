@@ -1,20 +1,26 @@
 /** What an error of the local disk does (engine.md 9.3). */
+import { surelyKeepsQuorum, votesNeeded } from '../../../contract/quorum';
 import { type DeviceRefusal } from '../../../contract/refusals';
-import { DiskState, Role } from '../../../contract/states';
+import { DiskState, ReplicationState, Role } from '../../../contract/states';
 import { type BackingDevice } from '../../disk/backing-device';
 import { type Done } from '../../disk/disk-batch';
 import { type Patience } from '../../disk/disk-watch';
 import { logLine } from '../../model/object-log';
-import { type Device, type PeerDevice } from '../../model/objects';
+import { type Device, type PeerDevice, wantsBitmap } from '../../model/objects';
 import { noteDiskRefusal } from '../../model/refusals';
 import { Errno, type ErrnoCode, flushFailed } from '../../ports';
 import { changeState } from '../../state/transaction';
 import { awaitedSince } from '../writes/request-timer';
 
-function causeOf({ backing, io }: Device, place: string): DeviceRefusal {
-  if (backing === undefined || io.diskWatch?.lastError !== Errno.ENOSPC) return { kind: 'disk-error', place };
-  return { kind: 'disk-full', paths: backing.disks.map(({ path }) => path).join(' or ') };
-}
+const fullDisk = ({ backing }: Device): DeviceRefusal => ({
+  kind: 'disk-full',
+  paths: backing?.disks.map(({ path }) => path).join(' or ') ?? 'the disk',
+});
+
+const causeOf = (device: Device, place: string): DeviceRefusal =>
+  device.backing !== undefined && device.io.diskWatch?.lastError === Errno.ENOSPC
+    ? fullDisk(device)
+    : { kind: 'disk-error', place };
 
 /** `data`: the policy pass_on keeps the disk. Errors of meta-data, flushes and FUA writes, which may hold a flush, always detach. */
 export function handleDiskError(device: Device, place: string, kind: 'data' | 'meta-data'): void {
@@ -77,8 +83,32 @@ const waitsForRoom = (device: Device): boolean =>
   device.io.diskWatch?.isOutOfRoom === true &&
   !(device.resource.now.role === Role.Primary && device.peerDevices.some(takesWrites));
 
-const diskTimeoutOf = (device: Device): number =>
-  device.diskOptions?.diskTimeout && !waitsForRoom(device) ? device.diskOptions.diskTimeout * 100 : Infinity;
+/** Milliseconds that a Primary without a `disk-timeout` waits for room, while its peers have some. */
+const PATIENCE_FOR_ROOM = 30_000;
+
+/** Otherwise I/O would be suspended, and would not go on by itself when there is room again. */
+function keepsQuorumWithoutDisk({ resource, peerDevices }: Device): boolean {
+  const { quorum, quorumMinimumRedundancy: redundancy } = resource.options;
+  const all = {
+    nodes: peerDevices.length + 1,
+    disks: peerDevices.filter(wantsBitmap).length + 1,
+    redundancy,
+  };
+  const nodes = peerDevices.filter(({ now }) => now.repl !== ReplicationState.Off).length + 1;
+  const copies = peerDevices.filter(takesWrites).length;
+  if (quorum === 'majority') return surelyKeepsQuorum(all, { nodes, copies });
+  return (
+    quorum === 'off' || copies >= Math.max(votesNeeded(quorum, all.disks), votesNeeded(redundancy, all.disks))
+  );
+}
+
+function diskTimeoutOf(device: Device): number {
+  if (waitsForRoom(device)) return Infinity;
+  if (device.diskOptions?.diskTimeout) return device.diskOptions.diskTimeout * 100;
+  return device.io.diskWatch?.isOutOfRoom === true && keepsQuorumWithoutDisk(device)
+    ? PATIENCE_FOR_ROOM
+    : Infinity;
+}
 
 /** `down` waits for a disk that is only slow, however long its queue is. */
 export const patienceWithDisk = (device: Device): Patience => ({
@@ -87,14 +117,25 @@ export const patienceWithDisk = (device: Device): Patience => ({
 });
 
 export function giveUpHangingDisk(device: Device, patience: number): void {
-  const text =
-    patience === diskTimeoutOf(device)
-      ? 'Local backing device failed to meet the disk-timeout'
-      : `Local backing device has not answered for ${patience / 1000} s: detaching without writing the meta-data`;
-  logLine(device, 'warning', text);
+  const isTimeout = patience === diskTimeoutOf(device);
+  const isFull = isTimeout && !device.diskOptions?.diskTimeout;
+  if (isFull)
+    logLine(
+      device,
+      'warning',
+      `Local backing device has had no room for ${patience / 1000} s: going on with the peers' disks`,
+    );
+  else if (isTimeout) logLine(device, 'warning', 'Local backing device failed to meet the disk-timeout');
+  else
+    logLine(
+      device,
+      'warning',
+      `Local backing device has not answered for ${patience / 1000} s: detaching without writing the meta-data`,
+    );
+  const refusal: DeviceRefusal = isFull ? fullDisk(device) : { kind: 'disk-timeout', milliseconds: patience };
   device.backing?.abort();
   handleDiskError(device, 'request_timer_fn', 'meta-data');
-  noteDiskRefusal(device, { kind: 'disk-timeout', milliseconds: patience });
+  noteDiskRefusal(device, refusal);
 }
 
 /** A disk error may be noticed inside a transaction; the state change then runs as a task of its own. */
