@@ -158,7 +158,7 @@ export interface DiskSnapshot {
   readonly metaIndex: number;
   readonly options: DiskOptions;
 }
-export const LINK_ENCRYPTIONS = ['shared-secret', 'certificates', 'proxies'] as const;
+export const LINK_ENCRYPTIONS = ['shared-secret', 'certificates', 'proxies', 'unauthenticated'] as const;
 /** `proxies`: the nodes speak clear text to their proxies, which encrypt the link between them. */
 export type LinkEncryption = (typeof LINK_ENCRYPTIONS)[number];
 

@@ -28,6 +28,7 @@ import { compareCopies } from './scrub/compare-copies';
 import { HostDisks } from './disk/host-disks';
 import { knownDisksFolderOf } from '../host-files/last-known-disk';
 import { workerOf } from '../host-files/worker-files';
+import { challengeMarkOf } from './network/challenge-mark';
 import { OwnResyncs } from './workers/own-resyncs';
 import { type DaemonSettings } from './daemon-settings';
 import { DiskLayers } from './disk-layers';
@@ -124,7 +125,7 @@ export function assemble(settings: DaemonSettings, records: () => Records | unde
 }
 
 const hostSettings = (
-  { nodeName, trustsNetwork, restart }: DaemonSettings,
+  { directory, nodeName, trustsNetwork, restart }: DaemonSettings,
   queue: InputQueue,
   blockDevices: BlockDevices | undefined,
 ): HostSettings => ({
@@ -132,6 +133,7 @@ const hostSettings = (
   onViolation: 'isolate',
   usesStamps: true,
   trustsNetwork,
+  challengeMark: challengeMarkOf(directory, nodeName),
   onPeerAway: restart.wait > 0 ? awaitPeer : undefined,
   ...(blockDevices && {
     lookAtOpeners: (done, resource) =>

@@ -8,7 +8,7 @@ import { ControlError } from '../program/control-error';
 import { ANOTHER_SERVES, daemonCommand, STARTS_ONLY } from '../channel/start-daemon';
 import { isSuccess } from '../contract/codes';
 import { errorMessage } from '../program/system-error';
-import { readIsTrusted } from './network/peer-encryption';
+import { readIsTrusted } from '../program/trusted-network';
 import { votesFolderOf } from '../host-files/votes/vote-files';
 import {
   ensureRunDirectory,

@@ -154,6 +154,23 @@ function stepsAfter(
   }
 }
 
+/** The node keeps trying, but these last until somebody changes one of the two. */
+const MISCONFIGURED: readonly ConnectionRefusal['kind'][] = [
+  'wrong-secret',
+  'authentication-setup',
+  'setting',
+  'protocol-version',
+  'drbd84',
+  'client-has-disk',
+];
+
+function whoRefuses({ kind }: ConnectionRefusal, peer: string): string {
+  if (kind === 'cannot-listen') return `${peer} cannot reach this host`;
+  return kind === 'peer-fault'
+    ? 'This host ended the connection'
+    : `${peer} answers, but the connection is refused`;
+}
+
 function refused(subject: Case, connection: ConnectionSnapshot, refusal: ConnectionRefusal): Finding {
   const peer = peerName(connection);
   const shrink = shrinkAccount(subject, connection);
@@ -175,13 +192,14 @@ function refused(subject: Case, connection: ConnectionSnapshot, refusal: Connect
       meaning: `This host ended the connection: ${words}. It does not try again (StandAlone).`,
       steps: [connectStep(subject, connection)],
     };
+  const isMisconfigured = MISCONFIGURED.includes(refusal.kind);
   if (connection.info.connection !== ConnectionState.StandAlone)
     return {
       ...common,
-      id: 'waiting-for-peer',
-      title: title ?? `waits for ${peer}`,
-      since: since(LOST),
-      meaning: `${refusal.kind === 'peer-fault' ? 'This host ended the connection' : `${peer} answers, but the connection is refused`}: ${words}. This host keeps trying to connect.`,
+      id: isMisconfigured ? 'refused' : 'waiting-for-peer',
+      title: title ?? (isMisconfigured ? `${peer} refused` : `waits for ${peer}`),
+      since: since(LOST) ?? since(TURNED_AWAY),
+      meaning: `${whoRefuses(refusal, peer)}: ${words}. This host keeps trying to connect.`,
     };
   return {
     ...common,

@@ -25,7 +25,7 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
   switch (refusal.kind) {
     case 'cannot-listen':
       return {
-        words: `${host} cannot use its own address (${refusal.text})`,
+        words: `${host} cannot use its own address: ${refusal.text}`,
         first: `give ${host} the configured address and free its port, or configure another one`,
       };
     case 'tls':
@@ -36,7 +36,7 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
     case 'clear-text':
       return {
         title: `${peer} no longer encrypts`,
-        words: `${peer} has encrypted before and now offers only clear text, so it has no shared-secret, runs a kernel module or udrbd 0.2, or is not ${peer}`,
+        words: `${peer} has encrypted with the shared-secret and now does not, so it has no shared-secret, runs a kernel module or udrbd 0.2, or is not ${peer}`,
         first: `if you have changed ${peer} that way, run 'udrbd allow-clear-text ${refusal.resource} ${refusal.nodeId}' on ${host}`,
       };
     case 'protocol-version':

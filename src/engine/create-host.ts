@@ -33,6 +33,7 @@ export function createHost(ports: EnginePorts, settings: HostSettings): Host {
       startReceiver: (connection) => receiver.start(connection),
       endAttempt: (connection) => receiver.endAttempt(connection),
       failConnection: (connection, reason) => receiver.fail(connection, reason),
+      refuseConnection: (connection) => receiver.refuse(connection),
       giveUpConnection: (connection) => receiver.giveUp(connection),
       resumeReading: (connection) => {
         if (connection.link.resumeData()) receiver.readData(connection);

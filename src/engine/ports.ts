@@ -241,12 +241,13 @@ export type Encryption = {
 } &
   /** The certificate of the peer has to name `peerName`; empty: any name will do. */
   (
-    | (KeyFiles & { readonly peerName: string })
+    | (KeyFiles & { readonly peerName: string; readonly mayChangeKeys: () => boolean })
     /** A key is derived from both. Each stream has a `purpose` of its own, so that none can be connected to another. */
     | { readonly secret: string; readonly purpose: string }
   );
 export interface EncryptionWaiter {
-  onEncrypted(stream: ByteStream): void;
+  /** `binding`: bytes that only the two ends of this TLS session have (RFC 9266). */
+  onEncrypted(stream: ByteStream, binding: Uint8Array): void;
   /** The stream is gone. */
   onNotEncrypted(reason: string, isWrongSecret: boolean): void;
 }

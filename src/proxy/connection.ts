@@ -101,18 +101,23 @@ export class Connection implements InsideOwner, OutsideOwner, LinkOwner, Session
     );
   }
 
-  /** A link that is encrypted stays, with the key that it has agreed on. */
+  /** A link that is authenticated stays, with the key that it has agreed on. */
   setKey(key: string): void {
     const isFirst = this.linkKey.key === undefined;
     this.linkKey.key = key;
-    if (isFirst && this.link?.peer.isEncrypted === false) this.onLost('it is to be encrypted from now on');
+    if (isFirst && this.link !== undefined && this.link.peer.encryption !== 'authenticated')
+      this.onLost('it is to be encrypted with the shared-secret from now on');
   }
 
   // --- The link
   onGreeted(greeted: Greeted): void {
     if (this.link !== undefined) this.onLost('the far proxy has connected again');
     this.link = new Link(greeted, this.settings, this.counters, this);
-    const how = greeted.isEncrypted ? 'with TLS' : 'not encrypted';
+    const how = {
+      authenticated: 'with TLS',
+      unauthenticated: 'encrypted but not authenticated',
+      none: 'not encrypted',
+    }[greeted.encryption ?? 'none'];
     this.log.forget();
     this.log.write('info', `linked to the proxy at ${addressText(this.addresses.far)}, ${how}`);
     this.onSettingsChanged();

@@ -2,6 +2,7 @@
 import { execFile } from 'node:child_process';
 import fs from 'node:fs';
 import { Command } from 'commander';
+import { readIsTrusted } from '../program/trusted-network';
 import { ControlError } from '../program/control-error';
 import { lockNow } from '../host-files/file-lock';
 import { pageSocketPath } from '../channel/page-line';
@@ -28,6 +29,7 @@ It runs in the foreground. 'drbdadm proxy-up all' gives it its connections, and 
 Environment:
   UDRBD_RUN_DIR        where its control socket is (default for root: /run/udrbd)
   UDRBD_PROXY_TLS      directory with ca.pem, cert.pem and key.pem (default: ${TLS_DIRECTORY}, if it exists)
+  UDRBD_ENCRYPT        no: leave a link without a shared-secret in clear text
   UDRBD_PROXY_METRICS  HOST:PORT, or 'socket', on which Prometheus metrics are served`;
 
 /** The pid file is the lock, and is never removed: two proxies could else lock two files of one name. */
@@ -58,7 +60,8 @@ function serve(env: NodeJS.ProcessEnv): void {
   giveBackLargeAllocations();
   const lab = LabLinks.of(directory);
   const ofMachine = lab === undefined && fs.existsSync(TLS_DIRECTORY) ? TLS_DIRECTORY : undefined;
-  const commands = new Commands({ lab, tlsDirectory: env.UDRBD_PROXY_TLS || ofMachine }, () =>
+  const tlsDirectory = env.UDRBD_PROXY_TLS || ofMachine;
+  const commands = new Commands({ lab, tlsDirectory, trustsNetwork: readIsTrusted(env) }, () =>
     end('shutdown'),
   );
   const listeners = [

@@ -39,6 +39,9 @@ const c = {
   write: withBytes('SSL_write'),
   shutdown: onSsl('SSL_shutdown'),
   updateKey: withNumber('SSL_key_update'),
+  exportKey: cFunction<[Address, Uint8Array, number, string, number, null, number, number]>(
+    'int SSL_export_keying_material(uintptr_t, void *, size_t, const char *, size_t, void *, size_t, int)',
+  ),
   errorKind: withNumber('SSL_get_error'),
   verifyResult: cFunction<[Address]>('long SSL_get_verify_result(uintptr_t)'),
   peerCertificate: cFunction<[Address]>('uintptr_t SSL_get0_peer_certificate(uintptr_t)'),
@@ -147,8 +150,8 @@ export function certificatesOf(create: () => SecureContext): Certificates {
 
 export type Credentials =
   | { readonly key: Uint8Array }
-  /** The peer's certificate has to name `peerName`, unless that is empty. */
-  | { readonly certificates: Certificates; readonly peerName: string };
+  /** The peer's certificate has to name `peerName`, unless that is empty. `mayChangeKeys` is asked when a key is used up. */
+  | { readonly certificates: Certificates; readonly peerName: string; readonly mayChangeKeys: () => boolean };
 
 export class TlsError extends Error {
   /** The two sides have different pre-shared keys. */
@@ -229,13 +232,20 @@ export class TlsSession {
   /** Encrypts the first `length` bytes, `MOST_SEALED` at most. Throws TlsError. */
   seal(bytes: Uint8Array, length: number): void {
     this.records += Math.ceil(length / RECORD_BYTES);
-    // Only with a pre-shared key is the peer certainly no kernel module.
-    if (this.records > this.recordsPerKey && 'key' in this.credentials) {
+    const { credentials } = this;
+    if (this.records > this.recordsPerKey && ('key' in credentials || credentials.mayChangeKeys())) {
       c.updateKey(this.ssl, 0);
       this.records = 0;
     }
     if (c.write(this.ssl, bytes, length) !== length) this.fail();
     this.sendOutput();
+  }
+
+  /** Bytes that only the two ends of this session have (RFC 9266). Throws TlsError. */
+  binding(): Uint8Array {
+    const [bytes, label] = [new Uint8Array(32), 'EXPORTER-Channel-Binding'];
+    if (c.exportKey(this.ssl, bytes, bytes.length, label, label.length, null, 0, 0) !== 1) this.fail();
+    return bytes;
   }
 
   /** In DER. */

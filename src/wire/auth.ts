@@ -14,3 +14,10 @@ export function authMessage(challenge: Uint8Array, protocol: number, responderNo
   new DataView(message.buffer).setInt32(challenge.length, responderNodeId);
   return message;
 }
+
+export const secretBytes = (text: string): Uint8Array =>
+  Uint8Array.from(text, (char) => char.charCodeAt(0) & 0xff);
+
+/** Takes the same time wherever the bytes differ. */
+export const sameBytes = (a: Uint8Array, b: Uint8Array): boolean =>
+  a.length === b.length && a.reduce((difference, byte, i) => difference | (byte ^ (b[i] ?? 0)), 0) === 0;

@@ -134,12 +134,25 @@ export class BitmapSender {
 
 export type BitmapReceived = 'more' | 'done' | { readonly reason: string };
 
+/**
+ * A kernel module with larger bitmap blocks repeats each bit `factor` times for a plain packet, but up to 9.3.5 it leaves out the first
+ * word. Returns what that word should have become. With a later release these bits are too many, which only makes the resync longer.
+ */
+function widenedFirstWord(bytes: Uint8Array, factor: number): Uint8Array {
+  const widened = new ByteBitmap(factor * 64);
+  for (let bit = 0; bit < 64; bit++)
+    if (((bytes[bit >> 3] ?? 0) >> (bit & 7)) & 1) widened.setRange(bit * factor, (bit + 1) * factor);
+  return widened.bytes.subarray(0, bytes.length);
+}
+
 export class BitmapReceiver {
   private readonly progress: Progress;
 
+  /** `blockFactor`: a bit of the sender's own bitmap stands for so many times 4 KiB. */
   constructor(
     private readonly sink: BitmapSink,
     protocol: number,
+    private readonly blockFactor = 1,
   ) {
     this.progress = new Progress(sink.bits, headerSize(protocol));
   }
@@ -166,6 +179,8 @@ export class BitmapReceiver {
     if (bytes.length !== want)
       return { reason: `receive_bitmap_plain:want (${want}) != size (${bytes.length})` };
     if (want > 0) this.sink.mergeBytes(progress.word * 8, bytes);
+    if (want > 0 && this.blockFactor > 1)
+      this.sink.mergeBytes(progress.word * 8, widenedFirstWord(bytes, this.blockFactor));
     progress.afterPlain(want);
     return want === 0 ? 'done' : 'more';
   }

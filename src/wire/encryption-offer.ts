@@ -1,5 +1,5 @@
 /**
- * How two udrbd nodes with a shared secret agree on TLS: by a reserved field of P_CONNECTION_FEATURES, which a kernel module sends as
+ * How two udrbd nodes agree on TLS: by a reserved field of P_CONNECTION_FEATURES, which a kernel module sends as
  * zero and never reads. It does not depend on the version of the extensions, so that no upgrade is a step back to clear text.
  */
 
@@ -16,29 +16,50 @@ const WISHES = [
 ] as const;
 export type EncryptionWish = (typeof WISHES)[number];
 
-/** "udrbtls" and a byte with the wish. */
-const MARK = 0x75_6472_6274_6c73n;
-/** A proxy sets it in the packet that it hands to its DRBD, if the link to the far proxy is encrypted. */
-const BY_PROXIES = 0x80;
+export interface EncryptionOffer {
+  readonly withSecret: EncryptionWish;
+  /** For the case that one of the nodes has no secret. udrbd 0.3 is `unable`, and reads only `withSecret`. */
+  readonly withoutSecret: EncryptionWish;
+}
+export const NO_ENCRYPTION: EncryptionOffer = { withSecret: 'unable', withoutSecret: 'unable' };
 
-export const encryptionField = (wish: EncryptionWish): bigint =>
-  wish === 'unable' ? 0n : (MARK << 8n) | BigInt(WISHES.indexOf(wish));
+/** "udrbtls", and a byte with two bits for each wish. */
+const MARK = 0x75_6472_6274_6c73n;
+/** A proxy sets one of them in the packet that it hands to its DRBD, if the link to the far proxy is encrypted. */
+const BY_PROXIES = { authenticated: 0x80, unauthenticated: 0x40 } as const;
+export type ProxyEncryption = keyof typeof BY_PROXIES;
+
+export function encryptionField({ withSecret, withoutSecret }: EncryptionOffer): bigint {
+  const byte = WISHES.indexOf(withSecret) | (WISHES.indexOf(withoutSecret) << 2);
+  return byte === 0 ? 0n : (MARK << 8n) | BigInt(byte);
+}
+const byteOf = (field: bigint): number => (field >> 8n === MARK ? Number(field & 0xffn) : 0);
+const wishWithoutSecret = (byte: number): EncryptionWish | undefined => WISHES[(byte >> 2) & 3];
+
+/** Whether the sender of this field knows P_SECRET_PROOF. */
+export const checksSecret = (field: bigint): boolean => wishWithoutSecret(byteOf(field)) !== 'unable';
 
 /** `proxies` and `none`: the nodes themselves speak clear text. `refused`: our wish cannot be met. */
-export type EncryptionAgreement = 'shared-secret' | 'proxies' | 'none' | 'refused';
+export type EncryptionAgreement = 'shared-secret' | 'unauthenticated' | 'proxies' | 'none' | 'refused';
 
-/** `wasEncrypted`: this node remembers that the peer has encrypted. */
+/** `wasEncrypted`: this node remembers that the peer has encrypted with the shared secret. */
 export function agreeOnEncryption(
-  own: EncryptionWish,
+  own: EncryptionOffer,
   field: bigint,
   wasEncrypted: boolean,
 ): EncryptionAgreement {
-  const byte = field >> 8n === MARK ? Number(field & 0xffn) : 0;
-  const wishes = [own, WISHES[byte & 3]];
-  if (wishes.includes('unable')) return wasEncrypted ? 'refused' : 'none';
-  if (wishes.includes('required')) return 'shared-secret';
-  if ((byte & BY_PROXIES) !== 0) return 'proxies';
-  return wishes.includes('wanted') ? 'shared-secret' : 'none';
+  const byte = byteOf(field);
+  const withSecret = [own.withSecret, WISHES[byte & 3]];
+  if (!withSecret.includes('unable')) {
+    if (withSecret.includes('required')) return 'shared-secret';
+    if ((byte & BY_PROXIES.authenticated) !== 0) return 'proxies';
+    return withSecret.includes('wanted') ? 'shared-secret' : 'none';
+  }
+  if (wasEncrypted) return 'refused';
+  const withoutSecret = [own.withoutSecret, wishWithoutSecret(byte)];
+  if (withoutSecret.includes('unable')) return 'none';
+  if ((byte & (BY_PROXIES.authenticated | BY_PROXIES.unauthenticated)) !== 0) return 'proxies';
+  return withoutSecret.includes('wanted') ? 'unauthenticated' : 'none';
 }
 
 /** Of the field in a data stream, after its initial packet: behind a header of 8 bytes. */
@@ -50,6 +71,8 @@ export class OfferMarker {
   private readonly start = new Uint8Array(OFFER_END);
   private seen = 0;
 
+  constructor(private readonly encryption: ProxyEncryption) {}
+
   pass(bytes: Uint8Array): Uint8Array {
     const missing = OFFER_END - this.seen;
     if (missing <= 0) return bytes;
@@ -57,6 +80,10 @@ export class OfferMarker {
     this.seen += bytes.length;
     const field = new DataView(this.start.buffer).getBigUint64(FIELD_AT);
     if (bytes.length < missing || field >> 8n !== MARK) return bytes;
-    return Uint8Array.from(bytes).fill(Number(field & 0xffn) | BY_PROXIES, missing - 1, missing);
+    return Uint8Array.from(bytes).fill(
+      Number(field & 0xffn) | BY_PROXIES[this.encryption],
+      missing - 1,
+      missing,
+    );
   }
 }

@@ -56,6 +56,8 @@ export const LIMIT = {
   MAX_DISCARD_NO_WSAME: 4 << 20,
   /** Header and payload of one bitmap packet. */
   BITMAP_PACKET: 4096,
+  /** A bitmap block is 4 KiB, doubled at most so often. */
+  BITMAP_BLOCK_SHIFT: 8,
   /** Secrets and algorithm names, with their NUL. */
   NAME: 64,
   /** Longest digest of any algorithm the kernel offers (sha512). */

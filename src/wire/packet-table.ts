@@ -258,6 +258,12 @@ export const PACKETS = {
   P_FOUND_DAMAGED: { number: 0x7508, ...onData, since: 122, layout: L.SCRUBBED },
   P_FOUND_DISPUTED: { number: 0x7509, ...onData, since: 122, layout: L.SCRUBBED },
   P_OPERATOR_CHOOSES: { number: 0x750a, ...connData, since: 118, layout: L.NOTHING },
+  P_SECRET_PROOF: {
+    number: 0x7580,
+    ...connData,
+    layout: L.NOTHING,
+    tail: { name: 'proof', kind: 'bytes', max: 256 },
+  },
   P_INITIAL_META: { number: 0xfff1, ...connControl, layout: L.NOTHING },
   P_INITIAL_DATA: { number: 0xfff2, ...connData, layout: L.NOTHING },
   P_CONNECTION_FEATURES: { number: 0xfffe, ...connData, layout: L.CONNECTION_FEATURES },

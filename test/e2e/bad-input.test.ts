@@ -64,16 +64,17 @@ test('a disk without meta-data is not attached', async () => {
   fs.renameSync(`${disk}.away`, disk);
 });
 
-test('a busy port: the connection gives up and says why; the device works', async () => {
+test('a busy port: the connection says why, and keeps trying', async () => {
   const { address, port } = cluster.host(0);
   await cluster.run(0, 'drbdadm', 'disconnect', 'r0');
   const squatter = net.createServer((socket) => socket.destroy());
   await new Promise<void>((resolve) => squatter.listen({ host: address, port }, resolve));
   await cluster.run(0, 'drbdadm', 'connect', 'r0');
-  await until('it stands alone', async () =>
-    /StandAlone/.test(await cluster.run(0, 'drbdadm', 'cstate', 'r0')),
-  );
+  const why = async () => (await cluster.ask(0, 'drbdadm', 'why', 'r0')).stdout.replaceAll(/\s+/g, ' ');
+  await until('it names the port', async () => (await why()).includes(`:${port} fails: the port is in use`));
+  expect(await cluster.run(0, 'drbdadm', 'cstate', 'r0')).toMatch(/Connecting/);
   await new Promise((resolve) => squatter.close(resolve));
+  await until('it listens', async () => !(await why()).includes('cannot use its own address'));
   expect(cluster.log(0)).toMatch(/Failed to initiate connection, err=-98/);
 });
 

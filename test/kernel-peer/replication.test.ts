@@ -49,7 +49,7 @@ kernel.test('a first sync from the kernel, then digests of every packet, shared 
   expect(await pair.difference()).toBeUndefined();
 });
 
-kernel.test('a wrong secret is refused by both', async () => {
+kernel.test('a wrong secret is refused by both, and only the kernel gives up', async () => {
   await pair.ready();
   await pair.ours.setup('disconnect', 'r0', '1');
   await pair.kernel.ask(
@@ -58,10 +58,9 @@ kernel.test('a wrong secret is refused by both', async () => {
   await pair.ours.setup('net-options', 'r0', '1', '--cram-hmac-alg=sha1', '--shared-secret=b');
   await pair.kernel.sh('drbdsetup connect r0 0');
   await pair.ours.ask('drbdsetup', 'connect', 'r0', '1');
-  await pair.untilConnection('StandAlone');
   const kernelState = async () => (await pair.kernel.ask('drbdsetup cstate r0 0')).output.trim();
   await until('the kernel is StandAlone', async () => (await kernelState()) === 'StandAlone');
-  expect(await kernelState()).toBe('StandAlone');
+  await pair.untilConnection('Connecting');
 });
 
 kernel.test('a diskless host of ours reads and writes through the kernel', async () => {

@@ -34,5 +34,5 @@ test('a far proxy without a key is refused until the record is removed', async (
   await a.logs(/udrbd allow-clear-text r0/);
   expect(await a.ctl('show')).toMatch(/^r0 +Connecting/m);
   fs.rmSync(path.join(a.directory, 'lib/votes/encrypted/r0.proxy'));
-  await a.logs(/linked to the proxy .*not encrypted/);
+  await a.logs(/linked to the proxy .*encrypted but not authenticated/);
 });

@@ -55,6 +55,7 @@ class Wire implements ByteStream {
       certificate: file('host-cert.pem'),
       privateKey: file('host-key.pem'),
       timeout: 10_000,
+      mayChangeKeys: () => false,
     };
     const [client, server] = [new Wire(), new Wire()];
     [client.other, server.other] = [server, client];
@@ -123,7 +124,7 @@ class Wire implements ByteStream {
         queue,
         wire,
         [],
-        { ...keys, isServer, peerName: 'alpha', timeout: 20_000 },
+        { ...keys, isServer, peerName: 'alpha', timeout: 20_000, mayChangeKeys: () => false },
         {
           onEncrypted: resolve,
           onNotEncrypted: (reason) => resolve(reason === 'the peer closed the connection' ? 'retry' : reason),

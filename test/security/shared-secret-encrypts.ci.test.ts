@@ -59,8 +59,20 @@ test('writes of every size arrive, also after a reload and a crash', async () =>
 test('another secret is named as the cause on both nodes', async () => {
   await reconnectBetaWith('another-one');
   for (const host of [0, 1]) await cluster.untilWhy(host, 'r0', /shared-secret is not the same/);
-  for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
+  await cluster.run(1, 'drbdadm', 'adjust', 'r0');
   await untilConnected('yes');
+});
+
+test.each([
+  ['--shared-secret=another-one', 'another shared-secret'],
+  ['--after-sb-0pri=discard-zero-changes', 'another after-sb-0pri'],
+])('a reload of either node is refused while only one has %s', async (option, reason) => {
+  await cluster.run(1, 'drbdsetup', 'net-options', 'r0', '0', option);
+  for (const host of [1, 0]) expect((await cluster.ask(host, 'drbdd', '--reload')).stderr).toContain(reason);
+  await cluster.run(0, 'drbdsetup', 'net-options', 'r0', '1', option);
+  await reload(1);
+  await untilConnected('yes');
+  for (const host of [0, 1]) await cluster.run(host, 'drbdadm', 'adjust', 'r0');
 });
 
 test('clear text is refused, also by a new daemon, until it is allowed', async () => {

@@ -1,22 +1,38 @@
-/** TLS with a pre-shared key, on bytes in memory. */
+/** TLS on bytes in memory, and how two nodes agree on it. */
 import { randomBytes } from 'node:crypto';
+import fs from 'node:fs';
 import net from 'node:net';
+import os from 'node:os';
+import path from 'node:path';
 import tls from 'node:tls';
 import { keyFromSecret } from '../../src/host-files/secret-key';
-import { MOST_SEALED, TlsError, TlsSession } from '../../src/system/tls-session';
-import { agreeOnEncryption, encryptionField, OfferMarker } from '../../src/wire/encryption-offer';
+import {
+  certificatesOf,
+  type Credentials,
+  MOST_SEALED,
+  TlsError,
+  TlsSession,
+} from '../../src/system/tls-session';
+import {
+  agreeOnEncryption,
+  encryptionField,
+  type EncryptionWish,
+  OfferMarker,
+} from '../../src/wire/encryption-offer';
+import { withPrograms } from '../programs';
+import { makeCertificates } from './certificates';
 
 const key = keyFromSecret('secret', 'a test');
 
-function pair(serverKey = key, recordsPerKey?: number) {
+function pair(ofServer: Credentials = { key }, recordsPerKey?: number, ofClient: Credentials = { key }) {
   const wire = { toServer: [] as Buffer[], toClient: [] as Buffer[] };
   const client = new TlsSession(
-    { key },
+    ofClient,
     false,
     (bytes) => wire.toServer.push(Buffer.from(bytes)),
     recordsPerKey,
   );
-  const server = new TlsSession({ key: serverKey }, true, (bytes) => wire.toClient.push(Buffer.from(bytes)));
+  const server = new TlsSession(ofServer, true, (bytes) => wire.toClient.push(Buffer.from(bytes)));
   const carry = (): void => server.receive(Buffer.concat(wire.toServer.splice(0)));
   const shake = (): boolean => {
     client.shake();
@@ -31,7 +47,7 @@ function pair(serverKey = key, recordsPerKey?: number) {
 }
 
 test('data arrive in any pieces, unreadable on the way, through changes of the key', () => {
-  const { wire, client, server, shake } = pair(key, 20);
+  const { wire, client, server, shake } = pair({ key }, 20);
   expect(shake()).toBe(true);
   const text = Buffer.alloc(MOST_SEALED, 'nobody else ');
   for (let i = 0; i < 5; i++) client.seal(text, text.length);
@@ -63,7 +79,7 @@ test.each([
   ['secret', keyFromSecret('other', 'a test')],
   ['purpose', keyFromSecret('secret', 'another test')],
 ])('the key of another %s is refused, and both sides know why', (_, other) => {
-  const { wire, client, shake } = pair(other);
+  const { wire, client, shake } = pair({ key: other });
   const wrongKey = expect.objectContaining({ isWrongKey: true });
   expect(shake).toThrow(wrongKey);
   client.receive(Buffer.concat(wire.toClient));
@@ -94,31 +110,79 @@ test("Node's own TLS understands it: version 1.3, with a fresh key exchange", as
   await new Promise((resolve) => server.close(resolve));
 });
 
-test('both nodes come to the same agreement, and none that has seen encryption accepts clear text', () => {
+const offer = (withSecret: EncryptionWish, withoutSecret: EncryptionWish = 'wanted') => ({
+  withSecret,
+  withoutSecret,
+});
+const field = (...wishes: Parameters<typeof offer>) => encryptionField(offer(...wishes));
+
+test('both nodes come to the same agreement, and none that has seen the secret accepts less', () => {
   const wishes = ['unable', 'able', 'wanted', 'required'] as const;
-  for (const own of wishes)
-    for (const peer of wishes)
+  const offers = wishes.flatMap((one) => wishes.slice(0, 3).map((other) => offer(one, other)));
+  for (const own of offers)
+    for (const peer of offers)
       expect(agreeOnEncryption(own, encryptionField(peer), false)).toBe(
         agreeOnEncryption(peer, encryptionField(own), false),
       );
-  expect(agreeOnEncryption('wanted', 0n, true)).toBe('refused');
-  expect(agreeOnEncryption('wanted', encryptionField('able'), true)).toBe('shared-secret');
-  // The word of a proxy that is not on this host.
-  expect(agreeOnEncryption('required', encryptionField('wanted') | 0x80n, true)).toBe('shared-secret');
+  expect(agreeOnEncryption(offer('wanted'), 0n, true)).toBe('refused');
+  expect(agreeOnEncryption(offer('wanted'), field('unable'), true)).toBe('refused');
+  expect(agreeOnEncryption(offer('wanted'), field('able'), true)).toBe('shared-secret');
+  // The word of a proxy that is not on this host, and of one that does not know the secret.
+  expect(agreeOnEncryption(offer('required'), field('wanted') | 0x80n, true)).toBe('shared-secret');
+  expect(agreeOnEncryption(offer('wanted'), field('wanted') | 0x40n, false)).toBe('shared-secret');
+});
+
+test.each([
+  ['udrbd', field('unable'), 'unauthenticated'],
+  ['udrbd with UDRBD_ENCRYPT=no', field('unable', 'able'), 'unauthenticated'],
+  ['udrbd behind proxies that encrypt', field('unable') | 0x40n, 'proxies'],
+  ['udrbd 0.3 with a secret', 0x75_6472_6274_6c73_02n, 'none'],
+  ['a kernel module', 0n, 'none'],
+])('a node without a secret and %s', (_, peer, agreement) => {
+  expect(agreeOnEncryption(offer('unable'), peer, false)).toBe(agreement);
+});
+
+test('the two ends of a session have the same binding, and another session has another', () => {
+  const [one, two] = [pair(), pair()];
+  expect([one.shake(), two.shake()]).toEqual([true, true]);
+  expect(one.client.binding()).toEqual(one.server.binding());
+  expect(one.client.binding()).not.toEqual(two.client.binding());
+});
+
+withPrograms('openssl').each([
+  ['udrbd', true, 2],
+  ['a kernel module', false, 0],
+])('with certificates and %s as the peer, keys are changed: %s', (_, mayChange, changes) => {
+  const folder = fs.mkdtempSync(path.join(os.tmpdir(), 'udrbd-keys-'));
+  makeCertificates(path.join(folder, 'keys'), [
+    { name: 'host', names: ['DNS:alpha'], usage: ['serverAuth', 'clientAuth'] },
+  ]);
+  const [ca, cert, privateKey] = ['ca-cert', 'host-cert', 'host-key'].map((name) =>
+    fs.readFileSync(path.join(folder, 'keys', `${name}.pem`)),
+  );
+  fs.rmSync(folder, { recursive: true });
+  const certificates = certificatesOf(() => tls.createSecureContext({ ca, cert, key: privateKey }));
+  const credentials = { certificates, peerName: 'alpha', mayChangeKeys: () => mayChange };
+  const { wire, client, server, carry, shake } = pair(credentials, 20, credentials);
+  expect(shake()).toBe(true);
+  for (let i = 0; i < 5; i++) client.seal(Buffer.alloc(MOST_SEALED), MOST_SEALED);
+  expect(Buffer.concat(wire.toServer).length).toBe(5 * MOST_SEALED + 80 * 22 + changes * 27);
+  carry();
+  expect(server.open(Buffer.alloc(6 * MOST_SEALED))).toBe(5 * MOST_SEALED);
 });
 
 test.each([1, 7, 71, 200])(
   'a proxy marks an offer that comes in pieces of %i bytes, and nothing else',
   (size) => {
     const marked = (stream: Buffer): Buffer => {
-      const marker = new OfferMarker();
+      const marker = new OfferMarker('authenticated');
       const starts = Array.from({ length: Math.ceil(stream.length / size) }, (_, index) => index * size);
       return Buffer.concat(starts.map((at) => marker.pass(stream.subarray(at, at + size))));
     };
     const stream = Buffer.alloc(160, 1);
     expect(marked(stream)).toEqual(stream);
-    stream.writeBigUInt64BE(encryptionField('wanted'), 64);
-    expect(agreeOnEncryption('wanted', marked(stream).readBigUInt64BE(64), false)).toBe('proxies');
+    stream.writeBigUInt64BE(field('wanted'), 64);
+    expect(agreeOnEncryption(offer('wanted'), marked(stream).readBigUInt64BE(64), false)).toBe('proxies');
     expect(marked(stream).subarray(72)).toEqual(stream.subarray(72));
   },
 );

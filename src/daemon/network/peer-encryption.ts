@@ -1,7 +1,6 @@
 /** TLS 1.3 between the daemons of two hosts: each shows a certificate, or both know the shared secret. */
 import fs from 'node:fs';
 import tls from 'node:tls';
-import { ControlError } from '../../program/control-error';
 import { keyFromSecret } from '../../host-files/secret-key';
 import { errorMessage, errorText } from '../../program/system-error';
 import { type ByteStream, type Encryption, type EncryptionWaiter, type KeyFiles } from '../../engine/ports';
@@ -10,12 +9,6 @@ import { noteOwnCertificates, notePeerCertificate } from './certificate-dates';
 import { type InputQueue } from './input-queue';
 import { revocationLists } from './revocation-lists';
 import { TlsStream } from './tls-stream';
-
-/** Whether this host is content with clear text. Throws ControlError. */
-export function readIsTrusted({ UDRBD_ENCRYPT: text }: NodeJS.ProcessEnv): boolean {
-  if (!text || text === 'yes' || text === 'no') return text === 'no';
-  throw new ControlError('not-permitted', `UDRBD_ENCRYPT is '${text}': use yes or no`);
-}
 
 type Pems = Readonly<Record<keyof KeyFiles, Buffer>>;
 const OPTIONS = {
@@ -85,7 +78,8 @@ export function whyNotEncrypted(files: KeyFiles): string | undefined {
 async function credentialsOf(encryption: Encryption): Promise<Credentials> {
   if ('secret' in encryption) return { key: keyFromSecret(encryption.secret, encryption.purpose) };
   const keys = await readKeys(encryption);
-  return { certificates: certificatesOf(() => tls.createSecureContext(keys)), peerName: encryption.peerName };
+  const { peerName, mayChangeKeys } = encryption;
+  return { certificates: certificatesOf(() => tls.createSecureContext(keys)), peerName, mayChangeKeys };
 }
 
 export function encryptStream(
@@ -109,10 +103,10 @@ export function encryptStream(
   };
   const timer = queue.after(encryption.timeout, { onTimer: () => giveUp('no answer in time') });
   stream.listen(early, {
-    onSecure: (certificate) => {
+    onSecure: (certificate, binding) => {
       if (certificate !== undefined && 'peerName' in encryption)
         notePeerCertificate(encryption, encryption.peerName, certificate);
-      end(() => waiter.onEncrypted(stream));
+      end(() => waiter.onEncrypted(stream, binding));
     },
     onFailed: (error) => {
       const isWrongSecret = 'secret' in encryption && error?.isWrongKey === true;

@@ -14,7 +14,7 @@ import { EAGER, LARGE, RoundTiming } from './round-timing';
 
 export interface HandshakeWaiter {
   /** The certificate is in DER. */
-  onSecure(peerCertificate: Uint8Array | undefined): void;
+  onSecure(peerCertificate: Uint8Array | undefined, binding: Uint8Array): void;
   /** The stream is gone. Without an error, the peer has closed it. */
   onFailed(error?: TlsError): void;
 }
@@ -100,10 +100,10 @@ export class TlsStream implements ByteStream, StreamReceiver, RoundEnd {
     // A copy: what follows the handshake is read from it when there is a receiver.
     session.receive(Buffer.from(bytes));
     if (!session.shake()) return;
-    const { handshake } = this;
+    const [{ handshake }, binding] = [this, session.binding()];
     this.handshake = undefined;
     this.below.pauseReading();
-    handshake?.onSecure(session.peerCertificate());
+    handshake?.onSecure(session.peerCertificate(), binding);
   }
   private guarded(work: () => void): void {
     try {

@@ -9,7 +9,7 @@ Environment (all variables are in drbdd(8)):
   UDRBD_DEVICE_DIR            directory to use instead of /dev
   UDRBD_DISK_IO               auto, threads or cached: how disks are reached
   UDRBD_POLL_MICROSECONDS     how long to poll between requests (default 300)
-  UDRBD_ENCRYPT               no: replicate in clear text despite a shared-secret
+  UDRBD_ENCRYPT               no: replicate in clear text if the peer says so too
   UDRBD_METRICS               HOST:PORT, or "socket": where to serve metrics
   UDRBD_NBD_LISTEN            HOST:PORT on which to serve all volumes over NBD
   UDRBD_NBD_ALLOW             addresses and networks that may connect there

@@ -13,7 +13,7 @@ import {
   whyNotNow,
 } from '../../engine/restart/leave-cluster';
 import { whyNotResumable } from '../../engine/restart/resource-record';
-import { whyNoReconnect } from '../network/resource-certificates';
+import { whyNoReconnect } from '../network/why-no-reconnect';
 import { FewAtATime } from './few-at-a-time';
 import { inEngine, type Parts } from './parts';
 import { type FormerHost, type HostRecord, hostRecordOf, type Records } from './records';

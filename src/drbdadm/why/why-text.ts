@@ -96,13 +96,18 @@ const ENCRYPTIONS: Readonly<Record<LinkEncryption | 'none', string>> = {
   'shared-secret': 'Encrypted with the shared-secret',
   certificates: 'Encrypted with certificates',
   proxies: 'Encrypted between the proxies',
+  unauthenticated: 'Encrypted, but not authenticated until both nodes have the same shared-secret',
   none: 'Not encrypted',
 };
 
-/** Nothing for a resource that has no means to encrypt: `check` says that. */
+/** Nothing for a resource without a secret or certificates: `check` says that. */
 function linksText({ resource }: HostState): string {
   const links = resource?.connections.filter(isConnected) ?? [];
-  if (!links.some(({ encryption, options }) => encryption ?? options['cram-hmac-alg'])) return '';
+  const isMeantToAuthenticate = links.some(
+    ({ encryption = 'unauthenticated', options }) =>
+      encryption !== 'unauthenticated' || options['cram-hmac-alg'],
+  );
+  if (!isMeantToAuthenticate) return '';
   const kinds = Map.groupBy(
     links,
     ({ encryption, options }) => encryption ?? (options.tls === true ? 'certificates' : 'none'),

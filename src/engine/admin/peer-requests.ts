@@ -14,6 +14,7 @@ import { type SocketAddress } from '../../contract/snapshot';
 import { ConnectionState, Role } from '../../contract/states';
 import { sendProtocol, tuneStreams } from '../connection/agree';
 import { tlsFiles, usesCertificates } from '../connection/encrypt-streams';
+import { tellChangedSecret } from '../connection/secret-proof';
 import { limitText, peerWith84, SECOND_PEER } from '../drbd84/limits';
 import { isConnected, isRunningSync, isVerify } from '../facts/derived';
 import { addressKey } from '../model/endpoints';
@@ -103,6 +104,7 @@ export function changeNetOptions(connection: Connection, request: ChangeNetOptio
   if (connection.now.cstate >= ConnectionState.Connected) {
     if (connection.capabilities.asksForAcks) sendProtocol(connection, true);
     for (const peerDevice of connection.peerDevices) sendSyncParameters(peerDevice);
+    tellChangedSecret(connection);
   }
   answer(OK);
 }

@@ -1,8 +1,8 @@
 /** The steps before the first transaction: features, authentication, network settings (wire-protocol.md 7.1-7.3). */
 import { type ConnectionRefusal } from '../../contract/refusals';
-import { authMessage, CHALLENGE_BYTES } from '../../wire/auth';
-import { agreeOnEncryption, encryptionField } from '../../wire/encryption-offer';
-import { type WireFault } from '../../wire/fault';
+import { authMessage, CHALLENGE_BYTES, sameBytes, secretBytes } from '../../wire/auth';
+import { agreeOnEncryption, checksSecret, encryptionField } from '../../wire/encryption-offer';
+import { describeFault, type WireFault } from '../../wire/fault';
 import {
   agreeOnExtensions,
   agreeOnProtocol,
@@ -18,14 +18,18 @@ import { capabilitiesOf, FEATURES_84, OFFER } from '../capabilities';
 import { setDryRun } from '../model/connect-options';
 import { logLine } from '../model/object-log';
 import { type Connection } from '../model/objects';
-import { giveUp, type HandlerResult, peerFault } from '../model/packet-handler';
+import { giveUp, type HandlerResult, peerFault, refuseForNow } from '../model/packet-handler';
+import { type PeerSettings } from '../model/peer-link';
 import { forgetRefusal, noteRefusal } from '../model/refusals';
 import { type NetOptions } from '../options';
 import { type Digest } from '../ports';
 import { integrityDigest } from '../send/packet-sender';
 
-/** `give-up`: StandAlone. `retry`: a fresh attempt after a second. `encrypt`: TLS begins, and then the features again. */
-type AgreeStep = 'go-on' | 'encrypt' | 'give-up' | 'retry';
+/**
+ * `refuse`: a fresh attempt after a pause. Where the kernel module goes StandAlone here, the cause may be one damaged bit, or a peer that
+ * is about to get the same settings. `encrypt`: TLS begins, and then the features again.
+ */
+type AgreeStep = 'go-on' | 'encrypt' | 'refuse';
 
 /** Handles a packet that arrives before the link's phase is `running`. */
 export function agreeOn(connection: Connection, packet: Packet | WireFault): AgreeStep {
@@ -33,25 +37,22 @@ export function agreeOn(connection: Connection, packet: Packet | WireFault): Agr
   if (phase === 'features' && packet.type === 'P_CONNECTION_FEATURES') return onFeatures(connection, packet);
   if (phase === 'challenge' && packet.type === 'P_AUTH_CHALLENGE') return onChallenge(connection, packet);
   if (phase === 'response' && packet.type === 'P_AUTH_RESPONSE') return onResponse(connection, packet);
-  if (packet.type !== 'fault') {
-    if (phase !== 'features') noteRefusal(connection, { kind: 'authentication-setup' });
-    const wanted =
-      phase === 'features' ? 'ConnectionFeatures' : phase === 'challenge' ? 'AuthChallenge' : 'AuthResponse';
-    const command = packetSpec(packet.type).number.toString(16).padStart(4, '0');
-    logLine(connection, 'error', `expected ${wanted} packet, received: ${packet.type} (0x${command})`);
+  if (packet.type === 'fault') {
+    logLine(connection, 'error', describeFault(packet, 'data'));
+    return 'refuse';
   }
-  return phase === 'response' ? 'retry' : 'give-up';
+  if (phase !== 'features') noteRefusal(connection, { kind: 'authentication-setup' });
+  const wanted =
+    phase === 'features' ? 'ConnectionFeatures' : phase === 'challenge' ? 'AuthChallenge' : 'AuthResponse';
+  const command = packetSpec(packet.type).number.toString(16).padStart(4, '0');
+  logLine(connection, 'error', `expected ${wanted} packet, received: ${packet.type} (0x${command})`);
+  return 'refuse';
 }
 
-function refuse(
-  connection: Connection,
-  refusal: ConnectionRefusal,
-  text: string,
-  step: AgreeStep = 'give-up',
-): AgreeStep {
+function refuse(connection: Connection, refusal: ConnectionRefusal, text: string): AgreeStep {
   logLine(connection, 'error', text);
   noteRefusal(connection, refusal);
-  return step;
+  return 'refuse';
 }
 
 // --- features
@@ -83,7 +84,7 @@ export function sendFeatures(connection: Connection): void {
   const offer = (connection.link.offer = offerTo(connection));
   const nodeIds = { senderNodeId: connection.resource.nodeId, receiverNodeId: connection.peerNodeId };
   const extensions = extensionsOf(connection);
-  const encryption = encryptionField(connection.link.encryption.wish);
+  const encryption = encryptionField(connection.link.encryption.offer);
   connection.link.sendData({
     type: 'P_CONNECTION_FEATURES',
     volume: 0,
@@ -105,18 +106,19 @@ function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATU
   const { speaks84 } = capabilitiesOf(protocol);
   if (!speaks84 && presented !== peerNodeId) {
     const text = `Peer presented a node_id of ${presented} instead of ${peerNodeId}`;
-    return refuse(connection, { kind: 'peer-node-id', presented, configured: peerNodeId }, text, 'retry');
+    return refuse(connection, { kind: 'peer-node-id', presented, configured: peerNodeId }, text);
   }
   if (!speaks84 && expected !== resource.nodeId) {
     const text = `Peer expects me to have a node_id of ${expected} instead of ${resource.nodeId}`;
-    return refuse(connection, { kind: 'own-node-id', expected, configured: resource.nodeId }, text, 'retry');
+    return refuse(connection, { kind: 'own-node-id', expected, configured: resource.nodeId }, text);
   }
+  link.encryption.peerChecksSecret = checksSecret(packet.encryption);
   const step = link.encryption.by === undefined ? onEncryptionOffer(connection, packet.encryption) : 'go-on';
   if (step !== 'go-on') return step;
   connection.agreedProtocol = protocol;
   connection.agreedFeatures = features;
   connection.hasExtensions = agreeOnExtensions(extensionsOf(connection), packet.extensions);
-  if (speaks84 && !resource.host.actions.drbd84.accepts(connection)) return 'give-up';
+  if (speaks84 && !resource.host.actions.drbd84.accepts(connection)) return 'refuse';
   link.setContext(agreement);
   const version = `Agreed network protocol version ${protocol}`;
   logLine(connection, 'info', `Handshake to peer ${peerNodeId} successful: ${version}`);
@@ -128,16 +130,18 @@ function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATU
 
 function onEncryptionOffer(connection: Connection, offer: bigint): AgreeStep {
   const { link, resource, peerNodeId: nodeId } = connection;
-  const agreement = agreeOnEncryption(link.encryption.wish, offer, link.encryption.wasEncrypted);
+  const agreement = agreeOnEncryption(link.encryption.offer, offer, link.encryption.wasEncrypted);
   if (agreement === 'proxies') link.encryption.by = agreement;
-  if (agreement !== 'refused') return agreement === 'shared-secret' ? 'encrypt' : 'go-on';
-  const text = `Peer has encrypted before, and now offers only clear text. To accept that: udrbd allow-clear-text ${resource.name} ${nodeId}`;
-  return refuse(connection, { kind: 'clear-text', resource: resource.name, nodeId }, text, 'retry');
+  if (agreement === 'proxies' || agreement === 'none') return 'go-on';
+  if (agreement !== 'refused') {
+    link.encryption.agreed = agreement;
+    return 'encrypt';
+  }
+  const text = `Peer has encrypted before, and now offers no encryption with the shared-secret. To accept that: udrbd allow-clear-text ${resource.name} ${nodeId}`;
+  return refuse(connection, { kind: 'clear-text', resource: resource.name, nodeId }, text);
 }
 
 // --- CRAM-HMAC
-
-const secretBytes = (text: string): Uint8Array => Uint8Array.from(text, (char) => char.charCodeAt(0) & 0xff);
 
 function keyed(connection: Connection): Digest | undefined {
   const { cramHmacAlg, sharedSecret } = connection.options;
@@ -146,23 +150,27 @@ function keyed(connection: Connection): Digest | undefined {
 
 export function sendChallenge(connection: Connection): void {
   const challenge = new Uint8Array(CHALLENGE_BYTES);
-  connection.resource.host.ports.random.fill(challenge);
+  const { ports, settings } = connection.resource.host;
+  ports.random.fill(challenge);
+  challenge.set(settings.challengeMark ?? []);
   connection.link.myChallenge = challenge;
   connection.link.sendData({ type: 'P_AUTH_CHALLENGE', volume: NO_VOLUME, challenge });
 }
 
-/** Takes the same time wherever the bytes differ. */
-const same = (a: Uint8Array, b: Uint8Array): boolean =>
-  a.length === b.length && a.reduce((difference, byte, i) => difference | (byte ^ (b[i] ?? 0)), 0) === 0;
+/** A connection of this node has sent it. The answer would let whoever asks pass that connection's authentication. */
+function isOwnChallenge({ link, resource }: Connection, challenge: Uint8Array): boolean {
+  const own = resource.host.settings.challengeMark ?? link.myChallenge;
+  return own !== undefined && sameBytes(own, challenge.subarray(0, own.length));
+}
 
 function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHALLENGE'>): AgreeStep {
   const { link } = connection;
   if (packet.challenge.length !== CHALLENGE_BYTES)
     return refuse(connection, { kind: 'authentication-setup' }, 'unexpected AuthChallenge payload.');
-  if (link.myChallenge !== undefined && same(link.myChallenge, packet.challenge))
+  if (isOwnChallenge(connection, packet.challenge))
     return refuse(connection, { kind: 'authentication-setup' }, 'Peer presented the same challenge!');
   const digest = keyed(connection);
-  if (digest === undefined) return 'give-up';
+  if (digest === undefined) return 'refuse';
   const message = authMessage(packet.challenge, connection.agreedProtocol, connection.resource.nodeId);
   link.sendData({ type: 'P_AUTH_RESPONSE', volume: NO_VOLUME, response: digest.digest(message) });
   return 'go-on';
@@ -171,13 +179,13 @@ function onChallenge(connection: Connection, packet: PacketOf<'P_AUTH_CHALLENGE'
 function onResponse(connection: Connection, packet: PacketOf<'P_AUTH_RESPONSE'>): AgreeStep {
   const digest = keyed(connection);
   const { myChallenge } = connection.link;
-  if (digest === undefined || myChallenge === undefined) return 'give-up';
+  if (digest === undefined || myChallenge === undefined) return 'refuse';
   if (packet.response.length !== digest.size) {
     const text = `expected AuthResponse payload of ${digest.size} bytes, received ${packet.response.length}`;
-    return refuse(connection, { kind: 'authentication-setup' }, text, 'retry');
+    return refuse(connection, { kind: 'authentication-setup' }, text);
   }
   const expected = digest.digest(authMessage(myChallenge, connection.agreedProtocol, connection.peerNodeId));
-  if (!same(expected, packet.response))
+  if (!sameBytes(expected, packet.response))
     return refuse(connection, { kind: 'wrong-secret' }, 'Authentication of peer failed');
   logLine(connection, 'info', `Peer authenticated using ${digest.size} bytes HMAC`);
   return 'go-on';
@@ -217,16 +225,20 @@ export function sendProtocol(connection: Connection, update = false): void {
   });
 }
 
-/** Settings that must be the same on both sides; the name of the first that is not. */
+/** The first setting that has to be the same on both sides and is not, among those that P_PROTOCOL_UPDATE does not change. */
+export function differingSetting({ options }: Connection, peer: PeerSettings): string | undefined {
+  if (mirrored(peer.afterSb0p) !== AFTER_SB[options.afterSb0pri]) return 'after-sb-0pri';
+  if (mirrored(peer.afterSb1p) !== AFTER_SB[options.afterSb1pri]) return 'after-sb-1pri';
+  if (mirrored(peer.afterSb2p) !== AFTER_SB[options.afterSb2pri]) return 'after-sb-2pri';
+  return peer.integrityAlg === options.dataIntegrityAlg ? undefined : 'data-integrity-alg';
+}
+
 function firstMismatch(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): string | undefined {
   const { options } = connection;
-  if (packet.protocol !== PROTOCOL_NUMBER[options.protocol]) return 'protocol';
-  if (mirrored(packet.afterSb0p) !== AFTER_SB[options.afterSb0pri]) return 'after-sb-0pri';
-  if (mirrored(packet.afterSb1p) !== AFTER_SB[options.afterSb1pri]) return 'after-sb-1pri';
-  if (mirrored(packet.afterSb2p) !== AFTER_SB[options.afterSb2pri]) return 'after-sb-2pri';
   if (connection.discardMyData && packet.connFlags & CF.DISCARD_MY_DATA) return 'discard-my-data';
+  if (packet.protocol !== PROTOCOL_NUMBER[options.protocol]) return 'protocol';
   if ((packet.twoPrimaries !== 0) !== options.allowTwoPrimaries) return 'allow-two-primaries';
-  return packet.integrityAlg === options.dataIntegrityAlg ? undefined : 'data-integrity-alg';
+  return differingSetting(connection, packet);
 }
 
 export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'>): HandlerResult {
@@ -234,8 +246,11 @@ export function onProtocol(connection: Connection, packet: PacketOf<'P_PROTOCOL'
   const mismatch = firstMismatch(connection, packet);
   if (mismatch !== undefined) {
     logLine(connection, 'error', `incompatible ${mismatch} settings`);
-    return giveUp(connection, { kind: 'setting', option: mismatch });
+    // Which side is to lose its data is for the operator to decide anew.
+    const end = mismatch === 'discard-my-data' ? giveUp : refuseForNow;
+    return end(connection, { kind: 'setting', option: mismatch });
   }
+  connection.link.peerSettings = packet;
   connection.link.peerIntegrityAlg = packet.integrityAlg;
   forgetRefusal(connection);
   return 'ok';
@@ -255,6 +270,7 @@ export function onProtocolUpdate(
   const name = plainName(packet.integrityAlg);
   if (name !== '' && integrityDigest(connection, name) === undefined)
     return peerFault(connection, 'wrong-digest', `peer data-integrity-alg ${name} not supported`);
+  connection.link.peerSettings = packet;
   connection.link.peerIntegrityAlg = name;
   const letters: readonly NetOptions['protocol'][] = ['A', 'B', 'C'];
   const protocol = letters[packet.protocol - 1] ?? connection.options.protocol;

@@ -67,18 +67,18 @@ export class BalancedPaths {
     if (this.stopped) return;
     const waiter: EstablishWaiter = {
       onEstablished: (streams) => this.secure(streams),
-      onCannotEstablish: (reason) => this.retryLater(path, () => this.waiter.onCannotEstablish(reason)),
+      onNoPath: () => this.waiter.onNoPath(),
     };
     const streams = new EstablishStreams(this.connection, this.incoming, waiter, path);
     this.states.set(path, { kind: 'establishing', streams });
     streams.start();
   }
-  /** `giveUp` is called if every path has failed. */
-  private retryLater(path: Path, giveUp: () => void): void {
+  /** `onAllFailed` is called if every path has failed. */
+  private retryLater(path: Path, onAllFailed: () => void): void {
     const { options, resource, paths } = this.connection;
     const timer = resource.after(options.connectInt * 1000, () => this.establish(path));
     this.states.set(path, { kind: 'failed', timer });
-    if (!this.streams && paths.every((one) => this.states.get(one)?.kind === 'failed')) giveUp();
+    if (!this.streams && paths.every((one) => this.states.get(one)?.kind === 'failed')) onAllFailed();
   }
   private secure(streams: EstablishedStreams): void {
     if (!this.connection.options.tls) return this.join(streams);

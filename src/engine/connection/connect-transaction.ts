@@ -17,6 +17,7 @@ import { setState } from '../state/transaction';
 import { ownTurn } from '../twopc/connect-turns';
 import { changeClusterWide } from '../twopc/coordinator';
 import { editConnect } from '../twopc/remote-edit';
+import { tellChangedSecret } from './secret-proof';
 
 /** Milliseconds. */
 const MIN_PAUSE = 50;
@@ -94,6 +95,8 @@ export function handshakeCommitted(connection: Connection): void {
   link.setTimer('data-wait', undefined);
   link.endTurn();
   link.repeatedHandshakes = 0;
+  link.forgetFailures();
+  tellChangedSecret(connection);
   keepOwnData(connection);
   noteOperatorChooses(connection, false);
   link.noteDisconnect('called-off');

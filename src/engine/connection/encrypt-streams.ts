@@ -1,8 +1,9 @@
 /**
- * Starts TLS on both streams of a connection. With `tls yes` that is right after the initial packets (wire-protocol.md 4.5); with only a
- * shared secret it is after P_CONNECTION_FEATURES, which both nodes then send again.
+ * Starts TLS on both streams of a connection. With `tls yes` that is right after the initial packets (wire-protocol.md 4.5); otherwise
+ * it is after P_CONNECTION_FEATURES, which both nodes then send again.
  */
-import { type EncryptionWish } from '../../wire/encryption-offer';
+import { type LinkEncryption } from '../../contract/snapshot';
+import { type EncryptionOffer, type EncryptionWish, NO_ENCRYPTION } from '../../wire/encryption-offer';
 import { HeldStream } from '../model/held-stream';
 import { type Connection } from '../model/objects';
 import { type NetOptions } from '../options';
@@ -13,7 +14,8 @@ import { type EstablishedStreams } from './establish-streams';
 export interface EncryptedWaiter {
   /** Whether the connection still waits for its streams. */
   isWanted(): boolean;
-  onEncrypted(streams: EstablishedStreams): void;
+  /** `binding`: see `LinkSecurity`. */
+  onEncrypted(streams: EstablishedStreams, binding: Uint8Array): void;
   onFailed(reason: string, isWrongSecret: boolean): void;
 }
 
@@ -27,39 +29,57 @@ export const tlsFiles = ({ tlsKeyring, tlsCertificate, tlsPrivkey }: NetOptions)
 export const usesCertificates = (options: NetOptions): boolean =>
   options.tls && Object.values(tlsFiles(options)).some((file) => file !== '');
 
-export const kindOfTls = (options: NetOptions): 'certificates' | 'shared-secret' =>
+const kindOfTls = (options: NetOptions): 'certificates' | 'shared-secret' =>
   usesCertificates(options) ? 'certificates' : 'shared-secret';
 
 /** Nobody on a network can pose as a proxy at such an address. */
 const endsOnThisHost = ({ local, remote }: Path): boolean =>
   remote.host === local.host || remote.host === '::1' || remote.host.startsWith('127.');
 
+/** What has to be the same on both nodes for them to authenticate each other. */
+export const credentialsOf = ({ cramHmacAlg, sharedSecret }: NetOptions): string =>
+  `${cramHmacAlg} ${sharedSecret}`;
+
 /** Sets what this node is going to offer on streams in clear text. `done` may be called at once. */
-export function chooseWish(connection: Connection, path: Path, done: () => void): void {
+export function chooseOffer(connection: Connection, path: Path, done: () => void): void {
   const { link, resource, options, peerNodeId } = connection;
   const { ports, settings } = resource.host;
   const { attempt } = link;
-  const choose = (wish: EncryptionWish, wasEncrypted = false): void => {
+  const choose = (offer: EncryptionOffer, wasEncrypted = false): void => {
+    const by = options.tls ? kindOfTls(options) : undefined;
     if (!attempt.isOver)
-      link.encryption = { wish, wasEncrypted, by: options.tls ? kindOfTls(options) : undefined };
+      link.encryption = { offer, wasEncrypted, by, toldCredentials: credentialsOf(options) };
     done();
   };
-  if (options.tls || options.sharedSecret === '' || ports.encryptedPeers === undefined)
-    return choose('unable');
-  if (settings.trustsNetwork === true) return choose('able');
-  ports.encryptedPeers.recall(resource.name, peerNodeId, (wasEncrypted) =>
-    choose(wasEncrypted && !endsOnThisHost(path) ? 'required' : 'wanted', wasEncrypted),
-  );
+  if (ports.encryptedPeers === undefined) return choose(NO_ENCRYPTION);
+  const withoutSecret: EncryptionWish = settings.trustsNetwork === true ? 'able' : 'wanted';
+  if (options.tls || options.sharedSecret === '') return choose({ withSecret: 'unable', withoutSecret });
+  if (settings.trustsNetwork === true) return choose({ withSecret: 'able', withoutSecret });
+  ports.encryptedPeers.recall(resource.name, peerNodeId, (wasEncrypted) => {
+    const withSecret = wasEncrypted && !endsOnThisHost(path) ? 'required' : 'wanted';
+    choose({ withSecret, withoutSecret }, wasEncrypted);
+  });
+}
+
+/** From now on a peer that has had the shared secret is refused without it. */
+export function noteEncrypted({ link, resource, peerNodeId }: Connection, by: LinkEncryption): void {
+  link.encryption.by = by;
+  if (by === 'shared-secret') resource.host.ports.encryptedPeers?.remember(resource.name, peerNodeId);
 }
 
 function encryptionOf(connection: Connection, kind: StreamKind, held: HeldStream): Encryption {
-  const { options, name, resource, peerNodeId } = connection;
+  const { options, name, resource, peerNodeId, link } = connection;
   const timeout = options.timeout * 100;
-  if (usesCertificates(options))
-    return { ...tlsFiles(options), isServer: held.accepted, peerName: name, timeout };
+  if (usesCertificates(options)) {
+    // The kernel module ends a connection on which anything but data follows the handshake.
+    const mayChangeKeys = (): boolean => connection.hasExtensions;
+    return { ...tlsFiles(options), isServer: held.accepted, peerName: name, timeout, mayChangeKeys };
+  }
   const nodes = [resource.nodeId, peerNodeId].sort((one, other) => one - other);
   const purpose = `${kind} stream of nodes ${nodes.join(' and ')}`;
-  return { secret: options.sharedSecret, purpose, isServer: resource.nodeId > peerNodeId, timeout };
+  // Everybody knows the key of an empty secret. The key exchange that comes with it still shuts out a listener.
+  const secret = !options.tls && link.encryption.agreed === 'unauthenticated' ? '' : options.sharedSecret;
+  return { secret, purpose, isServer: resource.nodeId > peerNodeId, timeout };
 }
 
 /** Waits for both streams even if one fails: only the other may learn the reason. */
@@ -70,12 +90,17 @@ export function encryptStreams(
 ): void {
   const { path } = streams;
   const ready: { data?: HeldStream; control?: HeldStream } = {};
+  const bindings: Record<StreamKind, Iterable<number>> = { data: [], control: [] };
   let failure: Parameters<EncryptedWaiter['onFailed']> | undefined;
   let open = 2;
   const onOutcome = (): void => {
     if (--open > 0) return;
     const { data, control } = ready;
-    if (data && control && waiter.isWanted()) return waiter.onEncrypted({ data, control, path });
+    if (data && control && waiter.isWanted())
+      return waiter.onEncrypted(
+        { data, control, path },
+        Uint8Array.of(...bindings.data, ...bindings.control),
+      );
     for (const held of [data, control]) held?.destroy();
     if (failure !== undefined && waiter.isWanted()) waiter.onFailed(...failure);
   };
@@ -86,7 +111,8 @@ export function encryptStreams(
       held.release(),
       encryptionOf(connection, kind, held),
       {
-        onEncrypted: (stream) => {
+        onEncrypted: (stream, binding) => {
+          bindings[kind] = binding;
           ready[kind] = new HeldStream(stream, path, held.accepted);
           onOutcome();
         },

@@ -4,7 +4,7 @@
  */
 import { HeldStream } from '../model/held-stream';
 import { type Connection } from '../model/objects';
-import { noteRefusal } from '../model/refusals';
+import { forgetRefusal, noteRefusal } from '../model/refusals';
 import {
   type ByteStream,
   type ConnectAttempt,
@@ -25,8 +25,7 @@ export interface EstablishedStreams {
 }
 export interface EstablishWaiter {
   onEstablished(streams: EstablishedStreams): void;
-  /** Nothing to connect to, or an error that waiting does not fix: the connection goes StandAlone. */
-  onCannotEstablish(reason: string): void;
+  onNoPath(): void;
 }
 
 /** Tenths of a second. A peer with the default ping-timeout waits 2 s for our first packet, and would never connect. */
@@ -80,13 +79,21 @@ export class EstablishStreams implements ConnectWaiter {
       path,
       options: this.connection.options,
       onIncoming: (stream: ByteStream) => this.arriving.add(stream, path),
-      onListenFailed: (error: ErrnoCode) => {
-        logTransport(this.connection, 'error', `Failed to initiate connection, err=-${error}`);
-        this.fail(`listen: ${error}`);
-      },
+      onListenFailed: (error: ErrnoCode) => this.onListenFailed(path, error),
+      onListeningAgain: () => this.forgetListenFailure(),
     }));
     for (const interest of this.interests) this.incoming.add(interest);
-    if (this.stage !== 'stopped') this.tryConnect();
+    this.tryConnect();
+  }
+  /** Our own connects go on meanwhile, and may be enough. */
+  private onListenFailed({ local }: Path, error: ErrnoCode): void {
+    const cause = error === Errno.EADDRINUSE ? 'the port is in use' : `error ${error}`;
+    const text = `listening on ${local.host}:${local.port} fails: ${cause}`;
+    this.logOnce('listen', 'error', `Failed to initiate connection, err=-${error}: ${text}; trying again`);
+    noteRefusal(this.connection, { kind: 'cannot-listen', text });
+  }
+  private forgetListenFailure(): void {
+    if (this.connection.refusal?.kind === 'cannot-listen') forgetRefusal(this.connection);
   }
 
   /** Drops everything; the waiter is not called any more. */
@@ -135,7 +142,10 @@ export class EstablishStreams implements ConnectWaiter {
   }
   private tryConnect(): void {
     const path = this.currentPath();
-    if (path === undefined) return this.fail('no path');
+    if (path === undefined) {
+      this.stop();
+      return this.waiter.onNoPath();
+    }
     const { options, resource } = this.connection;
     const timeout = options.connectInt * 1000;
     this.stage = 'connecting';
@@ -196,12 +206,8 @@ export class EstablishStreams implements ConnectWaiter {
     if (this.hasBoth) this.waitForCrossing();
     else this.tryConnect();
   }
-  private fail(reason: string): void {
-    this.stop();
-    this.waiter.onCannotEstablish(reason);
-  }
 
-  private logOnce(subject: 'address' | 'stranger', level: LogLevel, text: string): void {
+  private logOnce(subject: 'address' | 'listen' | 'stranger', level: LogLevel, text: string): void {
     if (!this.logged.has(subject)) logTransport(this.connection, level, text);
     this.logged.add(subject);
   }
@@ -231,6 +237,7 @@ export class EstablishStreams implements ConnectWaiter {
     this.timer?.cancel();
     this.attempt?.cancel();
     this.arriving.clear();
+    this.forgetListenFailure();
     for (const interest of this.interests) this.incoming.remove(interest);
     this.interests = [];
   }

@@ -20,6 +20,7 @@ import {
   peerFault,
   reconnectBecause,
   type VolumeHandler,
+  refuseForNow,
 } from '../model/packet-handler';
 import { uuidsOfPacket } from '../model/peer-uuids';
 import { noteRefusal } from '../model/refusals';
@@ -37,6 +38,7 @@ import { receiveCurrentUuid } from '../uuid/receive-new-current';
 import { receiveUuids } from '../uuid/receive-uuids';
 import { onProtocol, onProtocolUpdate, plainName } from './agree';
 import { adoptPostponedSizes, receiveSizes } from './receive-sizes';
+import { onSecretProof } from './secret-proof';
 import { receiveRole, receiveState } from './receive-state';
 import { reportOf } from '../model/voters-report';
 import { noteVotersReport, reviewMembership } from '../uuid/change-membership';
@@ -67,7 +69,7 @@ export function receiveSyncParameters(
     if (!connected) {
       const text = `Different csums-alg settings. me="${options.csumsAlg}" peer="${csumsAlg}"`;
       logLine(connection, 'error', text);
-      return giveUp(connection, { kind: 'setting', option: 'csums-alg' });
+      return refuseForNow(connection, { kind: 'setting', option: 'csums-alg' });
     }
     connection.options = { ...connection.options, csumsAlg };
     logLine(connection, 'info', `using csums-alg: "${csumsAlg}"`);
@@ -157,6 +159,7 @@ const withValidNodeIds =
 const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
   onConnection('P_PROTOCOL', onProtocol),
   onConnection('P_PROTOCOL_UPDATE', onProtocolUpdate),
+  onConnection('P_SECRET_PROOF', onSecretProof),
   onConnection('P_DISCONNECT', receiveDisconnect),
   onConnection('P_PING', onPing),
   onConnection('P_PING_ACK', onPingAck),

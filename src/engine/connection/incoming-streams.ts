@@ -11,21 +11,36 @@ import {
   type IncomingWaiter,
   type Listener,
   type Path,
-  type SocketOptions,
+  type TimerHandle,
 } from '../ports';
+import { type NetOptions } from '../options';
+import { retryPause } from './retry-pause';
 
 export interface IncomingInterest {
   readonly path: Path;
-  readonly options: SocketOptions;
+  readonly options: NetOptions;
   onIncoming(stream: ByteStream): void;
   onListenFailed(error: ErrnoCode): void;
+  /** After a failure. `onListenFailed` follows if the cause lasts. */
+  onListeningAgain(): void;
 }
 
 class SharedListener implements IncomingWaiter {
   readonly interests = new Set<IncomingInterest>();
-  listener: Listener | undefined;
+  private listener: Listener | undefined;
+  private failures = 0;
+  private timer: TimerHandle | undefined;
 
   constructor(private readonly ports: EnginePorts) {}
+
+  listen(): void {
+    const [first] = this.interests;
+    if (first !== undefined) this.listener = this.ports.network.listen(first.path.local, this, first.options);
+  }
+  close(): void {
+    this.timer?.cancel();
+    this.listener?.close();
+  }
 
   onIncoming(stream: ByteStream): void {
     for (const interest of this.interests)
@@ -34,7 +49,14 @@ class SharedListener implements IncomingWaiter {
     stream.destroy();
   }
   onListenFailed(error: ErrnoCode): void {
-    for (const interest of [...this.interests]) interest.onListenFailed(error);
+    const connectInt = Math.min(...[...this.interests].map(({ options }) => options.connectInt));
+    this.close();
+    this.timer = this.ports.scheduler.after(retryPause(++this.failures, connectInt), this);
+    for (const interest of this.interests) interest.onListenFailed(error);
+  }
+  onTimer(): void {
+    for (const interest of this.interests) interest.onListeningAgain();
+    this.listen();
   }
 }
 
@@ -49,7 +71,7 @@ export class IncomingStreams {
     const entry = known ?? new SharedListener(this.ports);
     this.shared.set(key, entry);
     entry.interests.add(interest);
-    if (!known) entry.listener = this.ports.network.listen(interest.path.local, entry, interest.options);
+    if (!known) entry.listen();
   }
   remove(interest: IncomingInterest): void {
     const key = addressKey(interest.path.local);
@@ -58,6 +80,6 @@ export class IncomingStreams {
     entry.interests.delete(interest);
     if (entry.interests.size > 0) return;
     this.shared.delete(key);
-    entry.listener?.close();
+    entry.close();
   }
 }

@@ -3,6 +3,7 @@ import { type LoggedEvent } from '../../contract/logged-events';
 import { BLOCK_SIZES } from '../../contract/option-refusals';
 import { ConnectionState, DiskState, ReplicationState } from '../../contract/states';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { LIMIT } from '../../wire/features';
 import { type PacketOf } from '../../wire/packets';
 import { expectNewStorage, resyncAfterNegotiation, syncNewStorage } from '../data/resync/new-storage';
 import { isKnownDisk, isRealUuid } from '../facts/data-trust';
@@ -36,6 +37,7 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
   if (diskSize > 0) sizes.maxSize = diskSize;
   const blockSize = packet.limits?.logicalBlockSize ?? 0;
   sizes.blockSize = diskSize > 0 && BLOCK_SIZES.includes(blockSize) ? blockSize : 0;
+  sizes.bitmapFactor = 2 ** Math.min(packet.limits?.bitmapBlockShift ?? 0, LIMIT.BITMAP_BLOCK_SHIFT);
   peerDevice.session.haveSizes = true;
   answerAfterResize(peerDevice);
   if (device.backing !== undefined) {

@@ -42,6 +42,7 @@ import {
   pauseReading,
   reconnect,
   reconnectBecause,
+  refuseForNow,
 } from '../model/packet-handler';
 import { noteVolumeRefusal } from '../model/refusals';
 import { type StagedPeerState } from '../model/session';
@@ -138,8 +139,7 @@ export const isClientWithDisk = ({ options }: PeerDevice, { disk }: PeerState): 
 
 export function refuseClientWithDisk(peerDevice: PeerDevice, disk: DiskState): HandlerResult {
   logLine(peerDevice, 'warning', `The peer is configured to be diskless but presents ${diskStateName(disk)}`);
-  noteVolumeRefusal(peerDevice, 'client-has-disk');
-  return giveUp(peerDevice.connection);
+  return refuseForNow(peerDevice.connection, { kind: 'client-has-disk', volume: peerDevice.device.vnr });
 }
 
 /** A connected peer attaches a disk, or reports a better disk state, and our stored vote says that its data may be old. */
@@ -324,7 +324,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState, announced: PeerS
   const verdict = changeState(resource, { prepare: true, forceRecalc }, edit);
   const hard = verdict === StateCode.NoQuorum || verdict === StateCode.NoUpToDateDisk;
   const code = changeState(resource, { tag: 'peer-state', verbose: true, hard, forceRecalc }, edit);
-  if (!isSuccess(code)) return giveUp(connection, { kind: 'state-refused', code });
+  if (!isSuccess(code)) return refuseForNow(connection, { kind: 'state-refused', code });
   refreshDerivedState(resource, 'peer-state');
   storeVote(peerDevice.device);
   wakeStateWaiters(resource);

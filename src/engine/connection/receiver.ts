@@ -24,13 +24,12 @@ import { createUuidForLostPeer } from '../uuid/create-needed-uuid';
 import { agreeOn, sendChallenge, sendFeatures, sendProtocol, tuneStreams } from './agree';
 import { BalancedPaths, type BalancedWaiter } from './balanced-paths';
 import { beginConnecting } from './connect-transaction';
-import { chooseWish, encryptStreams, kindOfTls } from './encrypt-streams';
+import { chooseOffer, encryptStreams, noteEncrypted } from './encrypt-streams';
 import { type EstablishedStreams, EstablishStreams } from './establish-streams';
 import { IncomingStreams } from './incoming-streams';
+import { retryPause } from './retry-pause';
 import { noteVotersReport } from '../uuid/change-membership';
 
-/** Milliseconds before a failed handshake is tried again. */
-const RETRY_PAUSE = 1000;
 /** Milliseconds that the control stream stays open for a DRBD 8.4 peer that we have refused. */
 const FOR_PEERS_DECISION = 10_000;
 
@@ -93,17 +92,20 @@ export class Receiver {
     else this.establish(connection);
   }
   private establishLater(connection: Connection): void {
-    const timer = connection.resource.after(RETRY_PAUSE, () => this.establish(connection));
-    connection.link.setTimer('retry', timer);
+    const { link, resource, options } = connection;
+    const pause = retryPause(link.failures, options.connectInt);
+    link.setTimer(
+      'retry',
+      resource.after(pause, () => this.establish(connection)),
+    );
   }
   private establish(connection: Connection): void {
     const { link, resource } = connection;
     if (resource.devices.some(({ vote }) => vote.isFailing)) return this.establishLater(connection);
     const waiter: BalancedWaiter = {
       onEstablished: (streams) => this.awaitTurn(connection, streams),
-      onCannotEstablish: (reason) => {
-        logLine(connection, 'error', `Failed to initiate connection: ${reason}`);
-        noteRefusal(connection, { kind: 'cannot-listen', text: reason });
+      onNoPath: () => {
+        logLine(connection, 'error', 'Failed to initiate connection: no path');
         this.giveUp(connection);
       },
       onControlChosen: (isAccepted) => (connection.resolveConflicts = isAccepted),
@@ -151,7 +153,7 @@ export class Receiver {
   }
   private closeStreams(connection: Connection): void {
     const { link, now } = connection;
-    if (now.cstate !== ConnectionState.Disconnecting) link.close();
+    if (now.cstate !== ConnectionState.Disconnecting && !link.isRefusing) link.close();
     // DRBD 8.4 is not told why. It derives the reason from our packets, unless the control stream closes before it has read them.
     else if (isComparing84(connection)) connection.resource.after(FOR_PEERS_DECISION, link.closeDataFirst());
     else link.closeGently();
@@ -167,6 +169,7 @@ export class Receiver {
     const { cstate } = connection.now;
     const { Disconnecting, StandAlone, Unconnected } = ConnectionState;
     const options = { tag: 'disconnected', hard: true, verbose: true };
+    if (cstate === Disconnecting) link.forgetFailures();
     if (cstate === Disconnecting) setState(connection, { cstate: StandAlone }, options);
     else if (cstate > Unconnected) setState(connection, { cstate: Unconnected }, options);
     afterLoss(connection);
@@ -192,13 +195,18 @@ export class Receiver {
     });
     this.cleanUp(connection);
   }
-  /** StandAlone: trying again would end the same way. */
+  /** StandAlone. */
   giveUp(connection: Connection): void {
     setState(connection, { cstate: ConnectionState.Disconnecting }, { hard: true });
     this.cleanUp(connection);
   }
-  private retry(connection: Connection): void {
-    connection.link.delayNextAttempt();
+  /** `connect --tentative` asks for one attempt, and the next one would be no dry run. */
+  refuse(connection: Connection): void {
+    if (connection.dryRun) this.giveUp(connection);
+    else this.retry(connection, true);
+  }
+  private retry(connection: Connection, isRefusing = false): void {
+    connection.link.delayNextAttempt(isRefusing);
     this.fail(connection, ConnectionState.NetworkFailure);
   }
 
@@ -219,7 +227,7 @@ export class Receiver {
     const isWanted = whileEstablishing(connection);
     link.establishing = undefined;
     lookAtAllDisks(connection.resource, () =>
-      chooseWish(connection, streams.path, () => {
+      chooseOffer(connection, streams.path, () => {
         if (!isWanted()) destroy(streams);
         else if (connection.options.tls && !link.balanced) this.encrypt(connection, streams);
         else this.onEstablished(connection, streams);
@@ -227,32 +235,32 @@ export class Receiver {
     );
   }
   private encrypt(connection: Connection, streams: EstablishedStreams): void {
-    const { link, resource, options } = connection;
+    const { link } = connection;
     link.establishing = { holdsStream: true, stop: () => destroy(streams) };
     encryptStreams(connection, streams, {
       isWanted: whileEstablishing(connection),
-      onEncrypted: (encrypted) => {
+      onEncrypted: (encrypted, binding) => {
         link.establishing = undefined;
-        link.encryption.by = kindOfTls(options);
-        if (!options.tls) resource.host.ports.encryptedPeers?.remember(resource.name, connection.peerNodeId);
+        link.encryption.binding = binding;
+        if (link.encryption.agreed !== undefined) noteEncrypted(connection, link.encryption.agreed);
         this.onEstablished(connection, encrypted);
       },
       onFailed: (reason, isWrongSecret) => {
         link.establishing = undefined;
-        if (!isWrongSecret) return this.onNotEncrypted(connection, reason);
+        if (!isWrongSecret || link.encryption.agreed === 'unauthenticated')
+          return this.onNotEncrypted(connection, reason);
         logLine(connection, 'error', 'Authentication of peer failed');
         noteRefusal(connection, { kind: 'wrong-secret' });
-        this.giveUp(connection);
+        this.refuse(connection);
       },
     });
   }
-  /** Never for good: a clock is set, or a certificate renewed, without a command to this node. */
   private onNotEncrypted(connection: Connection, reason: string): void {
     logLine(connection, 'error', `TLS handshake failed: ${reason}`);
     noteRefusal(connection, { kind: 'tls', text: reason });
-    this.retry(connection);
+    this.refuse(connection);
   }
-  /** Both nodes have offered TLS with the shared secret. */
+  /** Both nodes have offered TLS. */
   private encryptAdopted(connection: Connection): void {
     const { link } = connection;
     const streams = this.adopted.get(connection);
@@ -266,7 +274,7 @@ export class Receiver {
     const { link } = connection;
     link.phase = 'features';
     this.adopted.set(connection, streams);
-    const isSecondStart = !connection.options.tls && link.encryption.by === 'shared-secret';
+    const isSecondStart = link.encryption.agreed !== undefined;
     if (!isSecondStart) this.notePath(connection, streams.path, true);
     this.limitDataWait(connection, connection.options.pingTimeout * 4 * 100, () => {
       if (link.phase === 'features')
@@ -350,8 +358,7 @@ export class Receiver {
   private agree(connection: Connection): void {
     const { link, options } = connection;
     const step = agreeOn(connection, link.dataReader.packet());
-    if (step === 'give-up') this.giveUp(connection);
-    else if (step === 'retry') this.retry(connection);
+    if (step === 'refuse') this.refuse(connection);
     else if (step === 'encrypt') this.encryptAdopted(connection);
     else if (link.phase === 'challenge') link.phase = 'response';
     else if (link.phase === 'response' || options.cramHmacAlg === '') this.afterAuthentication(connection);

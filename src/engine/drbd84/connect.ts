@@ -10,7 +10,7 @@ import { hasOwnData } from '../facts/node-data';
 import { isChangingUuid } from '../facts/own-uuids';
 import { superblockOf } from '../model/meta-data';
 import { type Connection, type PeerDevice } from '../model/objects';
-import { giveUp, type HandlerResult } from '../model/packet-handler';
+import { giveUp, type HandlerResult, refuseForNow } from '../model/packet-handler';
 import { noteRefusal } from '../model/refusals';
 import { type StagedPeerState, stagedState } from '../model/session';
 import { raiseDisk } from '../state/raise-disk';
@@ -58,7 +58,7 @@ export function commitConnect(connection: Connection): HandlerResult {
     return connectAgain(connection, 'The peer is Primary, and a device is open here');
   }
   if (code === StateCode.TwoPrimaries) return giveUp(connection, { kind: 'two-primaries' });
-  if (!isSuccess(code)) return giveUp(connection, { kind: 'state-refused', code });
+  if (!isSuccess(code)) return refuseForNow(connection, { kind: 'state-refused', code });
   resource.host.actions.handshakeCommitted(connection);
   peerDevices.forEach(createUuidForDisklessPrimary);
   peerDevices.forEach(notePrimaryInUuid);

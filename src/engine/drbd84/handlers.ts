@@ -9,12 +9,12 @@ import { type BlockFields } from '../data/block-packets';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
 import {
-  giveUp,
   type HandlerResult,
   type HandlerTable,
   onConnection,
   onVolume,
   peerFault,
+  refuseForNow,
 } from '../model/packet-handler';
 import { answerRequest } from './answer-request';
 import { receiveState } from './receive-state';
@@ -35,7 +35,7 @@ function receiveAlgorithms(peerDevice: PeerDevice, packet: PacketOf<'P_SYNC_PARA
   if (connection.now.cstate >= ConnectionState.Connected || theirs === verifyAlg)
     return receiveSyncParameters(peerDevice, packet);
   logLine(connection, 'error', `Different verify-alg settings. me="${verifyAlg}" peer="${theirs}"`);
-  return giveUp(connection, { kind: 'setting', option: 'verify-alg' });
+  return refuseForNow(connection, { kind: 'setting', option: 'verify-alg' });
 }
 
 /** In DRBD 8.4 a rate that is changed on one node holds on both. */

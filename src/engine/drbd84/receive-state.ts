@@ -18,7 +18,7 @@ import { disklessHandshake } from '../handshake/diskless';
 import { syncMetadata } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { giveUp, type HandlerResult } from '../model/packet-handler';
+import { giveUp, type HandlerResult, refuseForNow } from '../model/packet-handler';
 import { uuidsOfCurrent } from '../model/peer-uuids';
 import { noteVolumeRefusal } from '../model/refusals';
 import { handshakeOutcome, type StagedPeerState, stagedState } from '../model/session';
@@ -178,7 +178,7 @@ function apply(peerDevice: PeerDevice, staged: StagedPeerState): HandlerResult {
     connection.next.peerRole = peerRole;
     applyVolume(peerDevice, staged);
   });
-  if (!isSuccess(code)) return giveUp(connection, { kind: 'state-refused', code });
+  if (!isSuccess(code)) return refuseForNow(connection, { kind: 'state-refused', code });
   if (wasAttaching)
     changeState(resource, { tag: 'peer-state', hard: true }, () =>
       applyVolume(peerDevice, { ...staged, repl: peerDevice.now.repl }),

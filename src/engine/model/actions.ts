@@ -28,7 +28,9 @@ export interface Actions {
   endAttempt(connection: Connection): void;
   /** Drops the streams and connects again. `reason`: ProtocolError, NetworkFailure, ... */
   failConnection(connection: Connection, reason: ConnectionState): void;
-  /** StandAlone: trying again would end the same way. */
+  /** Drops the streams, and connects again after a pause. */
+  refuseConnection(connection: Connection): void;
+  /** StandAlone. */
   giveUpConnection(connection: Connection): void;
   /** The counterpart of `link.pauseData()`. */
   resumeReading(connection: Connection): void;

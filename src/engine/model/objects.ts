@@ -47,6 +47,8 @@ export interface HostSettings {
   readonly usesStamps?: boolean | undefined;
   /** Replication stays in clear text where the peer is content with that too. */
   readonly trustsNetwork?: boolean | undefined;
+  /** How every CRAM challenge of this node begins, in all its workers, and no other node's. */
+  readonly challengeMark?: Uint8Array | undefined;
   readonly exportListener?: ExportListener;
   /** For front ends that report no close, as a loop device: closes what is no longer open. `done` is an engine input of its own. */
   readonly lookAtOpeners?: (done: () => void, resource: string) => void;
@@ -377,6 +379,8 @@ export interface PeerSizes {
   maxSize: number;
   /** Bytes: the logical block size of its disk, 0 = not known. */
   blockSize: number;
+  /** A bit of its bitmap stands for so many times 4 KiB. */
+  bitmapFactor: number;
 }
 
 /** What we last sent to the peer about a volume (engine.md 1.4). The peer compares with that, even if our state has changed since. */
@@ -425,7 +429,7 @@ export class PeerDevice {
   readonly known = new KnownPeerUuids();
   /** Its last P_VOTERS. A kernel module sends none, nor does a node that has never used quorum. */
   votersReport: VotersReport | undefined;
-  readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0 };
+  readonly sizes: PeerSizes = { dSize: 0, uSize: 0, cSize: 0, maxSize: 0, blockSize: 0, bitmapFactor: 1 };
   session = new Session();
   /** The last resync decision. Code that waits while a resync starts continues only if this is still the same object. */
   decision: ResyncDecision | undefined;

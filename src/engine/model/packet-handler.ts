@@ -56,10 +56,17 @@ export function pauseReading(connection: Connection): () => void {
   return link.streams.guard(() => resource.host.actions.resumeReading(connection));
 }
 
-/** Ends the connection and goes StandAlone: trying again would end the same way. */
+/** Ends the connection and goes StandAlone. Only for a decision about the data, which an operator has to make. */
 export function giveUp(connection: Connection, refusal?: ConnectionRefusal): HandlerResult {
   if (refusal !== undefined) noteRefusal(connection, refusal);
   connection.resource.host.actions.giveUpConnection(connection);
+  return 'handled-drop';
+}
+
+/** Ends the connection, and tries again after a growing pause: the cause can end without a command to this node. */
+export function refuseForNow(connection: Connection, refusal: ConnectionRefusal): HandlerResult {
+  noteRefusal(connection, refusal);
+  connection.resource.host.actions.refuseConnection(connection);
   return 'handled-drop';
 }
 

@@ -3,10 +3,10 @@
  * What the packets mean is the business of receiver.ts and the handlers it calls.
  */
 import { type LinkEncryption } from '../../contract/snapshot';
-import { type EncryptionWish } from '../../wire/encryption-offer';
+import { type EncryptionOffer, NO_ENCRYPTION } from '../../wire/encryption-offer';
 import { encodePacket, packetSize } from '../../wire/encode';
 import { BEFORE_FEATURES, type ProtocolOffer, type WireContext } from '../../wire/features';
-import { type Packet } from '../../wire/packets';
+import { type Packet, type PacketOf } from '../../wire/packets';
 import { PacketReader } from '../../wire/reader';
 import { OFFER } from '../capabilities';
 import {
@@ -48,6 +48,29 @@ export interface StreamLevel {
   readonly queued: number;
 }
 
+/** What protects one pair of streams. */
+export interface LinkSecurity {
+  readonly offer: EncryptionOffer;
+  /** The peer has encrypted with the shared secret before, so anything less is refused. */
+  readonly wasEncrypted: boolean;
+  /** The TLS that the offers have led to. `by` follows once its handshake is over. */
+  agreed?: 'shared-secret' | 'unauthenticated';
+  by?: LinkEncryption | undefined;
+  /** The same on both nodes only if nobody sits between their TLS sessions. */
+  binding?: Uint8Array;
+  /** The peer knows P_SECRET_PROOF (connection/secret-proof.ts). */
+  peerChecksSecret?: boolean;
+  /** Our credentials as of the handshake, or of our last P_SECRET_PROOF. */
+  toldCredentials: string;
+  hasSentProof?: boolean;
+  peersProof?: Uint8Array;
+}
+
+export type PeerSettings = Pick<
+  PacketOf<'P_PROTOCOL'>,
+  'afterSb0p' | 'afterSb1p' | 'afterSb2p' | 'integrityAlg'
+>;
+
 type LinkTimer = 'retry' | 'connect' | 'data-wait' | 'ping' | 'stall';
 
 const SCRATCH_BYTES = 4096;
@@ -63,22 +86,20 @@ export class PeerLink {
 
   // handshake, engine.md 5.3-5.4
   offer: ProtocolOffer = OFFER;
-  /** `wasEncrypted`: the peer has encrypted before, so clear text is refused. `by`: what protects the present streams. */
-  encryption: {
-    readonly wish: EncryptionWish;
-    readonly wasEncrypted: boolean;
-    by?: LinkEncryption | undefined;
-  } = {
-    wish: 'unable',
-    wasEncrypted: false,
-  };
+  encryption: LinkSecurity = { offer: NO_ENCRYPTION, wasEncrypted: false, toldCredentials: '' };
+  /** From the peer's last P_PROTOCOL or P_PROTOCOL_UPDATE. */
+  peerSettings: PeerSettings | undefined;
   myChallenge: Uint8Array | undefined;
 
   /** An orderly disconnect. `asked`: DRBD 8.4 has not replied yet, and the end of its data stream may overtake the reply. */
   disconnect: 'asked' | 'agreed' | undefined;
 
-  /** The next attempt waits a second: this one failed in a way that may repeat itself. */
+  /** The next attempt begins with a pause: this one failed in a way that may repeat itself. */
   private pauseBeforeRetry = false;
+  /** Such attempts since the connection was last Connected or StandAlone. */
+  failures = 0;
+  /** This attempt ends with our refusal, and the peer is to read our packets, from which it derives the same reason. */
+  isRefusing = false;
   /** Handshakes that were repeated since the connection was last Connected. */
   repeatedHandshakes = 0;
 
@@ -154,12 +175,17 @@ export class PeerLink {
   /** Returns whether the attempt has to begin with a pause. */
   beginAttempt(): boolean {
     const { pauseBeforeRetry } = this;
-    [this.pauseBeforeRetry, this.disconnect] = [false, undefined];
+    [this.pauseBeforeRetry, this.isRefusing, this.disconnect] = [false, false, undefined];
     this.attempt = this.attempt.renewed();
     return pauseBeforeRetry;
   }
-  delayNextAttempt(): void {
+  delayNextAttempt(isRefusing = false): void {
+    if (!this.pauseBeforeRetry) this.failures++;
     this.pauseBeforeRetry = true;
+    this.isRefusing ||= isRefusing;
+  }
+  forgetFailures(): void {
+    this.failures = 0;
   }
   noteDisconnect(stage: 'asked' | 'agreed' | 'called-off'): void {
     this.disconnect = stage === 'called-off' ? undefined : stage;

@@ -13,7 +13,6 @@ export function noteRefusal(connection: Connection, refusal: ConnectionRefusal):
 export function noteVolumeRefusal(
   { connection, device }: PeerDevice,
   kind:
-    | 'client-has-disk'
     | 'primary-is-older'
     | 'not-exposed-data'
     | 'peer-lacks-writes'

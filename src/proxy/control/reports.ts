@@ -35,7 +35,9 @@ export const showAddresses = (connections: readonly Connection[]): string =>
     connections.map((one) => {
       const { drbd, inside, outside, far } = one.addresses;
       const tls =
-        one.surroundings.tlsDirectory !== undefined || one.link?.peer.isEncrypted === true ? 'yes' : 'no';
+        one.surroundings.tlsDirectory !== undefined || one.link?.peer.encryption === 'authenticated'
+          ? 'yes'
+          : 'no';
       return [one.name, one.status, ...[drbd, inside, outside, far].map(addressText), codecText(one), tls];
     }),
   );

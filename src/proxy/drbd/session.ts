@@ -82,7 +82,8 @@ export class Session {
         this.advance();
       },
     });
-    const marker = link.peer.marksOffers ? new OfferMarker() : undefined;
+    const { marksOffers, encryption } = link.peer;
+    const marker = marksOffers && encryption !== undefined ? new OfferMarker(encryption) : undefined;
     this.inbound = new Inbound({
       write: (bytes, done) => this.give('data', marker?.pass(bytes) ?? bytes, done),
       onDelivered: (length, packedLength) => this.tellDelivered(packedLength, length, 0),

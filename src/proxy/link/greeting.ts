@@ -1,12 +1,13 @@
 /**
  * The first frames on a socket between proxies. Both proxies connect, so that one open port is enough, and there may be
- * two sockets. The proxy with the greater identity leads: it chooses one. If both have a key, TLS begins after `hello`, and the
- * greeting is repeated inside it.
+ * two sockets. The proxy with the greater identity leads: it chooses one. TLS begins after `hello`, with the key
+ * if both have one, and the greeting is repeated inside it.
  */
 import { keyFromSecret } from '../../host-files/secret-key';
 import { installedCodecs } from '../codecs/codecs';
 import { PLUGINS } from '../../options/proxy/plugins';
 import { ProtocolError } from '../../options/proxy/proxy-error';
+import { type ProxyEncryption } from '../../wire/encryption-offer';
 import { type Channel, type Receiver } from '../sockets/channel';
 import { type FrameHandler, FrameReader, MAGIC, type Message, messageFrame } from './frames';
 import { KeyedChannel } from './keyed-channel';
@@ -15,7 +16,7 @@ import { type LinkKey } from './link-key';
 
 const VERSION = 1;
 /** Among the bits of the codecs, where udrbd 0.2 ignores them. */
-const [HAS_KEY, MARKS_OFFERS] = [1 << 30, 1 << 29];
+const [HAS_KEY, MARKS_OFFERS, ENCRYPTS_WITHOUT_KEY, WANTS_ENCRYPTION] = [1 << 30, 1 << 29, 1 << 28, 1 << 27];
 const HALF = 2 ** 24;
 /** Identities are below this. */
 export const IDENTITIES = HALF * HALF - 1;
@@ -23,6 +24,8 @@ export const IDENTITIES = HALF * HALF - 1;
 export interface GreetingOwner {
   readonly identity: number;
   readonly linkKey: LinkKey;
+  /** `UDRBD_ENCRYPT=no`. */
+  readonly trustsNetwork: boolean;
   /** The channel to close from now on. */
   onEncrypting(channel: Channel): void;
   /** Whether there is a link to that proxy already. */
@@ -41,10 +44,11 @@ export class Greeting implements Receiver, FrameHandler {
   constructor(
     private readonly channel: Channel,
     private readonly owner: GreetingOwner,
-    private readonly isEncrypted: boolean,
+    private readonly encryption: ProxyEncryption | undefined,
   ) {
-    this.key = isEncrypted ? undefined : owner.linkKey.key;
-    const offers = MARKS_OFFERS | (this.key === undefined ? 0 : HAS_KEY);
+    this.key = encryption === undefined ? owner.linkKey.key : undefined;
+    const wish = ENCRYPTS_WITHOUT_KEY | (owner.trustsNetwork ? 0 : WANTS_ENCRYPTION);
+    const offers = MARKS_OFFERS | wish | (this.key === undefined ? 0 : HAS_KEY);
     const { identity } = owner;
     const codecs = installedCodecs().reduce((bits, name) => bits | (1 << PLUGINS[name].id), 0);
     channel.receiver = this;
@@ -88,17 +92,21 @@ export class Greeting implements Receiver, FrameHandler {
     if (identity === owner.identity)
       throw new ProtocolError('it is this proxy itself: the two outside addresses must differ');
     if (this.key !== undefined && (bits & HAS_KEY) !== 0) return this.encrypt(this.key, identity);
-    const { isEncrypted } = this;
-    const refusal = isEncrypted ? undefined : owner.linkKey.whyNoClearText;
-    if (refusal !== undefined) throw new ProtocolError(refusal);
-    const marksOffers = isEncrypted && (bits & MARKS_OFFERS) !== 0;
+    const { encryption } = this;
+    if (encryption === undefined) {
+      const refusal = owner.linkKey.whyNoClearText;
+      if (refusal !== undefined) throw new ProtocolError(refusal);
+      const isWanted = !owner.trustsNetwork || (bits & WANTS_ENCRYPTION) !== 0;
+      if (isWanted && (bits & ENCRYPTS_WITHOUT_KEY) !== 0) return this.encrypt(undefined, identity);
+    }
+    const marksOffers = (bits & MARKS_OFFERS) !== 0;
     const codecs = installedCodecs().filter((name) => (bits & (1 << PLUGINS[name].id)) !== 0);
     this.peer = {
       channel,
       reader,
       identity,
       codecs,
-      isEncrypted,
+      encryption,
       marksOffers,
       isLeader: owner.identity > identity,
     };
@@ -108,13 +116,13 @@ export class Greeting implements Receiver, FrameHandler {
     owner.onGreeted(this.peer);
   }
   /** The identities are part of the key, so that two sockets of one proxy cannot be connected to each other. */
-  private encrypt(key: string, farIdentity: number): void {
+  private encrypt(key: string | undefined, farIdentity: number): void {
     const { owner } = this;
     const identities = [owner.identity, farIdentity].sort((one, other) => one - other);
-    const psk = keyFromSecret(key, `link of ${identities.join(' and ')}`);
+    const psk = keyFromSecret(key ?? '', `link of ${identities.join(' and ')}`);
     const keyed = new KeyedChannel(this.channel, psk, owner.identity > farIdentity, () => {
-      owner.linkKey.remember();
-      new Greeting(keyed, owner, true);
+      if (key !== undefined) owner.linkKey.remember();
+      new Greeting(keyed, owner, key === undefined ? 'unauthenticated' : 'authenticated');
     });
     keyed.receiver = { onBytes: () => undefined, onClosed: (reason) => owner.onFailed(reason) };
     this.reader.handler = undefined;

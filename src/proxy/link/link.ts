@@ -1,4 +1,5 @@
 /** The connection to the far proxy, once both have agreed on it. Only bulk data ever waits here. */
+import { type ProxyEncryption } from '../../wire/encryption-offer';
 import { type Loan } from '../buffer/pages';
 import { type CodecName } from '../../options/proxy/plugins';
 import { ProtocolError } from '../../options/proxy/proxy-error';
@@ -27,8 +28,8 @@ export interface Greeted {
   readonly identity: number;
   /** Those that both proxies have. */
   readonly codecs: readonly CodecName[];
-  readonly isEncrypted: boolean;
-  /** Both proxies tell their DRBD that the link is encrypted, so that it sends what can be compressed. */
+  readonly encryption: ProxyEncryption | undefined;
+  /** Both proxies tell their DRBD if the link is encrypted, so that it sends what can be compressed. */
   readonly marksOffers: boolean;
 }
 

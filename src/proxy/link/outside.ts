@@ -25,6 +25,8 @@ const MOST_STRANGERS = 16;
 export interface Surroundings {
   /** With the certificates; undefined: no TLS. */
   readonly tlsDirectory: string | undefined;
+  /** `UDRBD_ENCRYPT=no`. */
+  readonly trustsNetwork: boolean;
   readonly lab: LabLinks | undefined;
 }
 
@@ -127,6 +129,7 @@ export class Outside {
       {
         identity: this.identity,
         linkKey: this.owner.linkKey,
+        trustsNetwork: this.surroundings.trustsNetwork,
         onEncrypting: (keyed) => (candidate.close = () => keyed.close()),
         isLinkedTo: (identity) => identity === this.owner.linkedTo,
         onFailed: (reason) => this.drop(candidate, reason),
@@ -136,7 +139,7 @@ export class Outside {
           this.owner.onGreeted(greeted);
         },
       },
-      this.surroundings.tlsDirectory !== undefined,
+      this.surroundings.tlsDirectory === undefined ? undefined : 'authenticated',
     );
   }
   private forget(candidate: Candidate): boolean {

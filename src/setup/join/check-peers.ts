@@ -53,15 +53,22 @@ const CAUSES: readonly (readonly [inLog: RegExp, cause: string])[] = [
   [/Unrelated data|Split-Brain/, "the disks hold conflicting data; 'drbdadm why' says how to choose one"],
 ];
 
-function refused({ cluster }: Joining, node: ClusterNode): Absence {
-  const log = logFilePath(runDirectoryPath(process.env));
+const logFile = (): string => logFilePath(runDirectoryPath(process.env));
+
+/** The log's lines about that peer which name a cause, the latest first. */
+function refusalsInLog({ cluster }: Joining, node: ClusterNode): string[] {
   const about = new RegExp(`drbd ${cluster.name}(/\\d+ drbd\\d+)? ${node.name}:`);
-  const lines = (ask('tail', '-n', '400', log) ?? '').split('\n').filter((line) => about.test(line));
-  const cause = lines.reverse().flatMap((line) => CAUSES.filter(([inLog]) => inLog.test(line)))[0]?.[1];
+  const lines = (ask('tail', '-n', '400', logFile()) ?? '').split('\n').reverse();
+  return lines.filter((line) => about.test(line) && CAUSES.some(([inLog]) => inLog.test(line)));
+}
+
+function refused(joining: Joining, node: ClusterNode): Absence {
+  const [latest = ''] = refusalsInLog(joining, node);
+  const cause = CAUSES.find(([inLog]) => inLog.test(latest))?.[1];
   const text =
     `${node.name} at ${endpoint(node)} does not connect: ` +
     `${cause ?? 'its file differs from this one, or another program has that port'}. ` +
-    `Give every node the same file, by 'udrbd apply FILE', or by 'udrbd join FILE' on both. The log is ${log}.`;
+    `Give every node the same file, by 'udrbd apply FILE', or by 'udrbd join FILE' on both. The log is ${logFile()}.`;
   return { node, isFault: true, text };
 }
 
@@ -76,6 +83,10 @@ async function absenceOf(joining: Joining, node: ClusterNode): Promise<Absence |
     };
     return peerOf(await stateWhen(joining.cluster.name, isSettled, ms), node);
   };
+  const earlier = new Set(refusalsInLog(joining, node));
+  // The daemon never stops trying, and one refusal may be a damaged packet.
+  const isRefused = (): boolean =>
+    refusalsInLog(joining, node).filter((line) => !earlier.has(line)).length > 1;
   let peer = await settled(SHORT);
   if (peer?.isConnected === false && !peer.isStandAlone) {
     const code = await tryToConnect(joining.me.address, node.address, node.port);
@@ -84,7 +95,12 @@ async function absenceOf(joining: Joining, node: ClusterNode): Promise<Absence |
       peer = await settled(SHORT / 4);
       if (peer?.isReached === false && !peer.isStandAlone) return unreachable(joining, node, code);
     }
-    peer = await settled(LONG);
+    for (
+      let waited = 0;
+      waited < LONG && peer?.isConnected === false && !peer.isStandAlone && !isRefused();
+      waited += SHORT
+    )
+      peer = await settled(SHORT);
   }
   return peer?.isConnected === true ? undefined : refused(joining, node);
 }

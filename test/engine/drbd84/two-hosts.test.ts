@@ -195,7 +195,8 @@ describe('what DRBD 8.4 cannot do', () => {
     up(pair);
     pair.old.up([pair.ours]);
     const { connection } = peerOf(pair.ours, pair.old);
-    pair.until(() => connection.now.cstate === ConnectionState.StandAlone);
+    pair.until(() => connection.refusal !== undefined);
+    expect(connection.now.cstate).not.toBe(ConnectionState.Connected);
     return connection.refusal;
   }
 

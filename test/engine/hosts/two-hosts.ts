@@ -41,6 +41,7 @@ export class TestHost {
   /** 0: its peers take it for a kernel module. */
   extensions: bigint | undefined;
   usesStamps = false;
+  challengeMark: Uint8Array | undefined;
   /** Of its bitmap. */
   sharedMemory: Uint32Array | undefined;
   onPeerAway: Host['settings']['onPeerAway'];
@@ -82,6 +83,7 @@ export class TestHost {
           nodeName: this.name,
           protocolMax: this.protocolMax,
           extensions: this.extensions,
+          challengeMark: this.challengeMark,
           usesStamps: this.usesStamps,
           onPeerFault: ({ kind, text }) => void this.peerFaults.push(`${kind}: ${text}`),
           onPeerAway: (connection) => this.onPeerAway?.(connection),

@@ -111,7 +111,7 @@ scenario('udrbd refuses quorum beside this peer, and says why', async (pair) => 
     'drbdadm disconnect r0; drbdsetup resource-options r0 --quorum=majority; drbdadm connect r0',
   );
   await logs(pair.udrbd, /8\.4.*quorum|quorum.*8\.4/);
-  await shows(pair.udrbd, /cs:StandAlone/);
+  expect(await pair.udrbd.state()).not.toContain('cs:Connected');
 });
 
 scenario('udrbd refuses a second peer beside this one, and says why', async (pair) => {

@@ -86,7 +86,11 @@ export function receiveBitmapPiece(peerDevice: PeerDevice, piece: BitmapPiece): 
   const sink = slotView(peerDevice);
   if (sink === undefined)
     return peerFault(peerDevice, 'bad-bitmap', 'No bitmap allocated in receive_bitmap()!');
-  const receiver = session.peerBitmap.receiverOr(() => new BitmapReceiver(sink, connection.agreedProtocol));
+  // Bits that only a sync source has would stay after the resync.
+  const blockFactor = peerDevice.now.repl === ReplicationState.WFBitMapT ? peerDevice.sizes.bitmapFactor : 1;
+  const receiver = session.peerBitmap.receiverOr(
+    () => new BitmapReceiver(sink, connection.agreedProtocol, blockFactor),
+  );
   const result = receiver.take(piece);
   if (result === 'more') return 'ok';
   session.peerBitmap.endTransfer();
