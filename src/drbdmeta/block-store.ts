@@ -224,7 +224,7 @@ function sysBlock(rdev: number, ...names: readonly string[]): number | undefined
   return undefined;
 }
 
-function blockDeviceSize(rdev: number): number {
+export function blockDeviceSize(rdev: number): number {
   const sectors = sysBlock(rdev, 'size');
   if (sectors === undefined) throw new Error('cannot determine the size of the block device');
   return sectors * 512;

@@ -1,9 +1,10 @@
 /**
- * The day0 bitmap knows only the writes that went through DRBD. A backing file can also hold data from before create-md, or
+ * The day0 bitmap knows only the writes that went through DRBD. A backing disk can also hold data from before create-md, or
  * from a write while it was detached, and a backup that took those for zeros would lose them.
  */
 import fs from 'node:fs';
 import { nextDataNow } from '../system/file-calls-now';
+import { blockDeviceSize } from './block-store';
 import { refuse } from './tool';
 
 const BLOCKS_IN_ROW = 32;
@@ -23,11 +24,12 @@ export class StrayData implements Disposable {
     this.zeros = Buffer.alloc(blockBytes);
   }
 
-  /** Undefined for a block device: it has no holes, and what it held before is mostly another volume's. */
+  /** Undefined if the data disk is not known. A block device has no holes, so all that was never written is read. */
   static of(file: string | undefined, blockBytes: number, volumeBytes: number): StrayData | undefined {
-    if (file === undefined || fs.statSync(file, { throwIfNoEntry: false })?.isFile() !== true)
+    const status = file === undefined ? undefined : fs.statSync(file, { throwIfNoEntry: false });
+    if (file === undefined || status === undefined || !(status.isFile() || status.isBlockDevice()))
       return undefined;
-    if (fs.statSync(file).size < volumeBytes)
+    if ((status.isFile() ? status.size : blockDeviceSize(status.rdev)) < volumeBytes)
       refuse(
         20,
         `${file} is smaller than the volume (${volumeBytes} bytes). Name a complete snapshot of the data disk.\n`,

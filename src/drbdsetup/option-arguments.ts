@@ -40,6 +40,12 @@ function toWidth(value: bigint, option: NumberOption | NumberOrSymbolOption): nu
 }
 
 function numberValue(option: NumberOption | NumberOrSymbolOption, text: string): number | undefined {
+  // lvextend and truncate would add it to the size. Here it would cut the volume off there.
+  if (option.name === 'size' && /^\s*\+/.test(text))
+    throw new CommandExit(
+      20,
+      `Option --size: '${text}' is not relative. Give the whole size without '+'; 'resize' without --size uses all of the disks.\n`,
+    );
   const parsed = parseCommandNumber(text, option.scale);
   if ('value' in parsed) return toWidth(parsed.value, option);
   if (option.kind === 'number-or-symbol') return undefined;

@@ -56,3 +56,44 @@ const MEASURES: ReadonlyMap<string, Measure> = new Map<string, Measure>([
 export function dataExtent(kind: string, head: Uint8Array): number | undefined {
   return MEASURES.get(kind)?.(viewOf(head), head) || undefined;
 }
+
+/** Up to the end of the last partition, and the copy of the table behind it. */
+const gptPartitions: Measure = (view, head) => {
+  const sector = [512, 4096].find((at) => hasText(head, at, 'EFI PART'));
+  if (sector === undefined) return undefined;
+  const [first, count, each] = [
+    u64(view, sector + 72) * sector,
+    u32(view, sector + 80),
+    u32(view, sector + 84),
+  ];
+  if (each < 128 || first + count * each > head.length) return (u64(view, sector + 32) + 1) * sector;
+  const ends = Array.from({ length: count }, (_, index) => u64(view, first + index * each + 40) + 1);
+  return (Math.max(0, ...ends) + 1) * sector + count * each;
+};
+
+/** The table does not tell its sector size: with larger ones it reaches further. */
+const dosPartitions: Measure = (view) => {
+  const entries = [446, 462, 478, 494];
+  const isTable = view.getUint16(510) === 0x55aa && entries.every((at) => (view.getUint8(at) & 0x7f) === 0);
+  const used = isTable ? entries.filter((at) => ![0, 0xee].includes(view.getUint8(at + 4))) : [];
+  return 512 * Math.max(0, ...used.map((at) => u32(view, at + 8) + u32(view, at + 12)));
+};
+
+/** What the signatures in `head` announce, without libblkid, and how far each reaches. */
+export function dataAtHead(head: Uint8Array): { readonly name: string; readonly bytes: number }[] {
+  const view = viewOf(head);
+  const sized = (isThere: boolean, kind: string): number | undefined =>
+    isThere ? dataExtent(kind, head) : undefined;
+  const found = {
+    'ext file system': sized(view.getUint16(0x438, true) === 0xef53, 'ext4'),
+    'XFS file system': sized(hasText(head, 0, 'XFSB'), 'xfs'),
+    'btrfs file system': sized(hasText(head, 0x10040, '_BHRfS_M'), 'btrfs'),
+    'JFS file system': sized(hasText(head, 0x8000, 'JFS1'), 'jfs'),
+    'reiser file system': sized(hasText(head, 0x10034, 'ReIsEr'), 'reiserfs'),
+    'NTFS file system': hasText(head, 3, 'NTFS    ') ? u64(view, 40) * view.getUint16(11, true) : undefined,
+    'swap area': swap(view, head),
+    'LVM physical volume': physicalVolume(view, head),
+    'partition table': gptPartitions(view, head) ?? dosPartitions(view, head),
+  };
+  return Object.entries(found).flatMap(([name, bytes]) => (bytes ? { name, bytes } : []));
+}

@@ -46,9 +46,14 @@ import { isAttaching } from './stored-result';
 import { tellUnusedDisk } from './unused-disk';
 import { admitsDisk } from '../handshake/set-back';
 
+const NOBODY_TO_DISCARD_FOR =
+  "--discard-my-data needs a connected peer that is UpToDate. Without one, attach the disk as usual, and then run 'drbdadm connect --discard-my-data'.";
+
 export function attach(device: Device, request: AttachOrder, tell: Answer): void {
   if (device.now.disk > DiskState.Diskless || device.backing !== undefined || device.attaching)
     return tell(refuse(ErrorCode.DiskConfigured));
+  if (request.discardMyData === true && !hasUpToDatePeerDisk(device))
+    return tell(refuse(StateCode.NeedConnection, NOBODY_TO_DISCARD_FOR));
   forgetRefusal(device);
   const answer: Answer = (reply) => {
     const { code, infoTexts } = reply;

@@ -175,12 +175,19 @@ const mayLackWritesOf = ({ resource, now, backing }: Device, node: number): bool
 const isVoter = ({ vote }: Device, node: number): boolean =>
   vote.membership.sets.some((set) => seatOf(set, node) !== 'none');
 
+function remembers(device: Device, node: number): boolean {
+  const slot = device.backing?.superblock.peers[node];
+  const hasSlot = slot !== undefined && (slot.bitmapIndex >= 0 || slot.flags !== 0);
+  return hasSlot || isVoter(device, node) || hasNode(device.resource.leftDisks, node);
+}
+
 export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answer): void {
   if (resource.connectionTo(request.peerNodeId)) return answer(refuse(ErrorCode.NetConfigured));
   if (isInvalidNodeId(request.peerNodeId) || request.peerNodeId === resource.nodeId)
     return answer(refuse(ErrorCode.InvalidPeerNodeId));
   if (resource.devices.some(({ attaching }) => attaching)) return answer(STILL_ATTACHING);
   const isAtRisk = resource.devices.some((device) => mayLackWritesOf(device, request.peerNodeId));
+  const isKnown = resource.devices.some((device) => remembers(device, request.peerNodeId));
   noteLeftDisks(resource, nodeBit(request.peerNodeId), false);
   for (const device of resource.devices) {
     const slot = device.backing?.superblock.peers[request.peerNodeId];
@@ -193,7 +200,10 @@ export function forgetPeer(resource: Resource, request: ForgetPeer, answer: Answ
   // With quorum the members agree on the change, once each of them has forgotten the node.
   for (const device of resource.devices)
     if (isVoter(device, request.peerNodeId)) forceConfiguredVoters(device);
-  whenStored(resource.devices, answer)(isAtRisk ? { ...OK, infoTexts: [MAY_GIVE_UP_WRITES] } : OK);
+  // No failure: LINSTOR and `udrbd apply` repeat the command, and the peer is forgotten as they want.
+  const unknown = `Nothing was forgotten: this node knows no peer with the id ${request.peerNodeId}.`;
+  const infoTexts = isAtRisk ? [MAY_GIVE_UP_WRITES] : isKnown ? [] : [unknown];
+  whenStored(resource.devices, answer)({ ...OK, infoTexts });
 }
 
 /** `disconnect` and `connect` is DRBD's way to resync what a verify has found, on either node. */

@@ -25,14 +25,17 @@ import {
   mayBeResized,
   resyncsInTurns,
 } from '../size/cluster-resize';
+import { whyNotShrinkTo } from '../size/data-in-the-way';
 import { followDeviceDisks } from '../size/look-at-disks';
 import { afterDeferred } from '../state/transaction';
 import { changeClusterWide } from '../twopc/coordinator';
-import { type Answer, OK, refuse } from './answer';
+import { type Answer, invalid, OK, refuse } from './answer';
 
 /** Limits for the size of the activity log's area, in KiB. */
 const LARGEST_LOG = 16 * 1024 * 1024;
 const SMALLEST_LOG = 32;
+/** Sizes are rounded down to these. */
+const PAGE_SECTORS = 8;
 
 export function resize(device: Device, request: Resize, answer: Answer): void {
   const { backing } = device;
@@ -53,7 +56,13 @@ export function resize(device: Device, request: Resize, answer: Answer): void {
     if (!mayBeResized(device)) return answer(refuse(ErrorCode.ResizeResync));
     agree(device, backing, request, answer);
   };
-  followDeviceDisks(device, followed, geometry);
+  const { size = 0 } = request;
+  if (size === 0 || size >= device.size) return followDeviceDisks(device, followed, geometry);
+  whyNotShrinkTo(device, backing, size, (reason) => {
+    if (backing.scope.isOver) answer(refuse(ErrorCode.NoDisk));
+    else if (reason !== undefined) answer(invalid(reason));
+    else followDeviceDisks(device, followed, geometry);
+  });
 }
 
 /** The other geometry of the activity log that is asked for, if any, or the code that refuses it. */
@@ -114,9 +123,33 @@ function agree(device: Device, backing: BackingDevice, request: Resize, answer: 
     afterDeferred(resource, () => {
       if (shrinks) answer(refuse(ErrorCode.ImplicitShrink));
       else if (!isSuccess(code)) answer(refuse(code, ...infoTexts));
-      else answer(userSize === 0 ? explainLimit(device, before) : OK);
+      else answer(userSize === 0 ? explainLimit(device, before) : checkReached(device, userSize));
     }),
   );
+}
+
+/** The kernel module takes `--size` as an upper limit, and succeeds with less. */
+function checkReached(device: Device, wanted: number): ControlReply {
+  const { backing, size, resource } = device;
+  if (backing === undefined || size + PAGE_SECTORS > wanted) return OK;
+  const cause = causeOfLimit(device, backing);
+  return refuse(
+    ErrorCode.DiskTooSmall,
+    `The size is ${sizeText(size)}, not ${sizeText(wanted)}: ${cause}. See 'drbdadm why ${resource.name}'.`,
+  );
+}
+
+function causeOfLimit(device: Device, backing: BackingDevice): string {
+  const absent = misses(device, backing, directlyConnected(device.resource));
+  noteDiskRefusal(device, {
+    kind: 'resize-limited',
+    size: device.size,
+    possible: backing.maxSectors,
+    absent,
+  });
+  return absent
+    ? 'a node with a disk is not connected, so its size is not known'
+    : "a peer's disk is not larger, or its meta-disk is too small";
 }
 
 /** The text for the user, if the bitmap in external meta-data covers less than the disk. */
@@ -136,11 +169,7 @@ function explainLimit(device: Device, before: number): ControlReply {
   if (backing === undefined) return OK;
   if (backing.maxSectors <= size) return { ...OK, infoTexts: noteSmallMetaDisk(device, backing) };
   if (size !== before) return OK;
-  const absent = misses(device, backing, directlyConnected(resource));
-  noteDiskRefusal(device, { kind: 'resize-limited', size, possible: backing.maxSectors, absent });
-  const cause = absent
-    ? 'a node with a disk is not connected, so its size is not known'
-    : "a peer's disk is not larger, or its meta-disk is too small";
+  const cause = causeOfLimit(device, backing);
   return { ...OK, infoTexts: [`The size is unchanged: ${cause}. See 'drbdadm why ${resource.name}'.`] };
 }
 

@@ -45,7 +45,7 @@ export function receiveSizes(peerDevice: PeerDevice, packet: PacketOf<'P_SIZES'>
     adoptUserSize(peerDevice);
   }
   if (!claimsMore(peerDevice)) return adopt(peerDevice, told);
-  return awaitsUuids(peerDevice) ? 'ok' : checkClaim(peerDevice, told, peerDevice.peerUuid);
+  return awaitsUuids(peerDevice) ? 'ok' : claim(peerDevice, told, peerDevice.peerUuid);
 }
 
 /** A peer that has lost the initiator of a resize sends P_SIZES to learn the result, which we may not have yet. */
@@ -76,11 +76,11 @@ const awaitsUuids = ({ inHandshake, session, now }: PeerDevice): boolean =>
 /** Called when the peer's UUIDs have arrived, `currentUuid` among them. */
 export function adoptPostponedSizes(peerDevice: PeerDevice, currentUuid: bigint): HandlerResult {
   const isPostponed = tellsItsSize(peerDevice) && awaitsUuids(peerDevice) && claimsMore(peerDevice);
-  return isPostponed ? checkClaim(peerDevice, 0, currentUuid) : 'ok';
+  return isPostponed ? claim(peerDevice, 0, currentUuid) : 'ok';
 }
 
 /** A blank disk's size was agreed with no node, so it does not make the device grow. Once its resync has begun, it has taken ours. */
-function checkClaim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
+function claim(peerDevice: PeerDevice, told: number, currentUuid: bigint): HandlerResult {
   if (!sameUuid(currentUuid, UUID_JUST_CREATED) || isSync(peerDevice.now.repl))
     return adopt(peerDevice, told);
   if (peerDevice.device.backing === undefined) return 'ok';

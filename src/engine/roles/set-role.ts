@@ -1,5 +1,5 @@
 /** Promotion and demotion as a sequence of attempts (engine.md 8.1). */
-import { isSuccess, StateCode } from '../../contract/codes';
+import { ErrorCode, isSuccess, StateCode } from '../../contract/codes';
 import { ConnectionState, DiskState, Role } from '../../contract/states';
 import { NO_VOLUME } from '../../wire/features';
 import { hasUpToDateDisk, isSyncTarget, weakNodes } from '../facts/derived';
@@ -40,6 +40,7 @@ export interface RoleOptions {
 type Remedy = 'trust-own-disk' | 'outdate-peers' | 'ignore-openers' | 'fence' | 'wait-for-primary';
 type OwnRole = typeof Role.Primary | typeof Role.Secondary;
 const MAX_ATTEMPTS = 4;
+const TAKEN_DOWN = 'The resource was taken down meanwhile, and has not become Primary.';
 const PEERS_DIFFER =
   'Multiple UpToDate peers have different current UUIDs. Connect them, or wait for the resync.';
 
@@ -87,6 +88,7 @@ class RoleChange {
   attempt(): void {
     this.tries++;
     const { resource, role, options, remedies, promotes } = this;
+    if (promotes && resource.downInProgress) return this.done(ErrorCode.ResourceInUse, [TAKEN_DOWN]);
     const trustsOwnDisk = promotes && remedies.has('trust-own-disk');
     const change: ClusterChange = {
       kind: 'change',
