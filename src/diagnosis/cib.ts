@@ -160,3 +160,13 @@ export const retryCommand = (id: string, node: string): [string, ...string[]] =>
   `--resource=${id}`,
   `--node=${node}`,
 ];
+
+/** `crm_resource --move` to a node deletes the administrator's `--ban` there without a word. */
+export function whyBanned(xml: string, clone: string, node: string): string | undefined {
+  const isBanned = below(parseCib(xml), 'rsc_location').some(
+    (one) => idOf(one) === `cli-ban-${clone}-on-${node}`,
+  );
+  return isBanned
+    ? `${clone} is banned from ${node}. To lift the ban: crm_resource --clear --resource ${clone} --node ${node}`
+    : undefined;
+}

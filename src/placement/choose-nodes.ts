@@ -87,6 +87,11 @@ export function whyNeeded(answers: ClusterAnswers, node: string): string | undef
   );
   const good = staying.filter(isUpToDate).length;
   if (good === 0) return 'no other node has an UpToDate disk';
+  const own = hosts.find(({ host }) => host === node);
+  const mayWrite =
+    own !== undefined && isUpToDate(own) && own.resource?.devices.every(({ info }) => info.hasQuorum);
+  if (mayWrite === true && anchor !== undefined && !areConnected(anchor, own))
+    return `${node} and ${anchor.host} are not connected, and each may have data that the other lacks`;
   const areVotersPending = staying.some(({ facts }) =>
     facts?.volumes.some(({ pendingVoters = [] }) => pendingVoters.length > 0),
   );

@@ -4,9 +4,10 @@ import { type ClusterAnswers, primariesOf, wantsDisk } from '../health/answers';
 import { servicesTarget } from '../health/systemd-names';
 import { say } from '../program/write-line';
 import { ClusterError, survey } from '../status/survey';
-import { managerOf, planDrain } from './choose-nodes';
+import { managerOf, type Move, planDrain } from './choose-nodes';
 import { cloneIn, moveResource } from './move-resource';
 import { type NodeShell } from './node-shell';
+import { whyManagerNeeds, whyStuck } from './obstacles';
 
 const BAN = 'udrbd-drain-';
 
@@ -59,6 +60,20 @@ function refuse(node: string, obstacles: readonly string[]): void {
   throw new ClusterError(`${node} cannot be switched off safely:${lines}\n'udrbd status' shows what helps.`);
 }
 
+async function checkedMoves(
+  shell: NodeShell,
+  cluster: readonly ClusterAnswers[],
+  node: string,
+): Promise<Move[]> {
+  const { moves, obstacles } = planDrain(cluster, node);
+  refuse(node, [
+    ...obstacles,
+    ...(await whyManagerNeeds(shell, cluster, node)),
+    ...(await whyStuck(shell, moves)),
+  ]);
+  return moves;
+}
+
 /** `cluster`: as it is before. */
 export async function drainNode(
   shell: NodeShell,
@@ -66,10 +81,9 @@ export async function drainNode(
   node: string,
   isDryRun: boolean,
 ): Promise<void> {
-  const first = planDrain(cluster, node);
-  refuse(node, first.obstacles);
+  const first = await checkedMoves(shell, cluster, node);
   if (isDryRun) {
-    for (const { answers, to } of first.moves) say(1, `${answers.name} would move to ${to}.`);
+    for (const { answers, to } of first) say(1, `${answers.name} would move to ${to}.`);
     return say(1, `${node} can be drained.`);
   }
   const wasDrained = cluster.some(({ hosts }) =>
@@ -78,15 +92,15 @@ export async function drainNode(
   // First, so that of two nodes that are drained at the same time at least one sees the other.
   await shell.ask(node, 'udrbd', 'mark-drained', 'yes');
   try {
-    const { moves, obstacles } = planDrain(await survey(shell.lab), node);
-    refuse(node, obstacles);
-    for (const move of moves) await moveResource(shell, move);
+    for (const move of await checkedMoves(shell, await survey(shell.lab), node))
+      await moveResource(shell, move);
     await keepAway(shell, cluster, node);
     const after = await survey(shell.lab);
     const back = after.filter((answers) => primariesOf(answers).some(({ host }) => host === node));
     refuse(node, [
       ...back.map(({ name }) => `${name}: ${node} is Primary again`),
       ...planDrain(after, node).obstacles,
+      ...(await whyManagerNeeds(shell, after, node)),
     ]);
   } catch (error) {
     if (!wasDrained) await release(shell, cluster, node).catch(() => say(2, `Run 'udrbd undrain ${node}'.`));

@@ -1,7 +1,15 @@
 /** Moves one resource with its services, by the means of its manager, and checks that it runs there. */
 import { printMarkCommand, restoreToRepeat, showsMark } from '../diagnosis/unfinished-restore';
 import { setTimeout as pause } from 'node:timers/promises';
-import { below, configurationOf, drbdPrimitive, idOf, parseCib, whyUnmanaged } from '../diagnosis/cib';
+import {
+  below,
+  configurationOf,
+  drbdPrimitive,
+  idOf,
+  parseCib,
+  whyBanned,
+  whyUnmanaged,
+} from '../diagnosis/cib';
 import { printable } from '../drbdadm/why/why-text';
 import { type ClusterAnswers, primariesOf, wantedBy, wantsDisk } from '../health/answers';
 import { type NodeState } from '../health/duties';
@@ -72,9 +80,18 @@ async function thenUndo(work: () => Promise<void>, undo: () => Promise<void>): P
   }
 }
 
+/** Throws if Pacemaker would not, or must not, move it there. */
+export async function cloneFor(shell: NodeShell, { answers, to }: Move): Promise<string> {
+  const xml = await shell.ask(to, 'cibadmin', '--query');
+  const clone = cloneIn(xml, answers.name);
+  const ban = whyBanned(xml, clone, to);
+  if (ban !== undefined) throw new ClusterError(ban);
+  return clone;
+}
+
 async function byPacemaker(shell: NodeShell, move: Move): Promise<void> {
-  const { answers, to } = move;
-  const clone = cloneIn(await shell.ask(to, 'cibadmin', '--query'), answers.name);
+  const { to } = move;
+  const clone = await cloneFor(shell, move);
   const about = [`--resource=${clone}`, `--node=${to}`];
   await thenUndo(
     async () => {
@@ -127,34 +144,42 @@ async function useOn(shell: NodeShell, answers: ClusterAnswers, state: NodeState
   }
 }
 
+export function refuseForeignMount(answers: ClusterAnswers, from: NodeState): void {
+  const foreign = from.duties?.mounts.find(({ point }) => point !== wantedBy(answers)?.mount);
+  if (foreign !== undefined)
+    throw new ClusterError(
+      `it is mounted on ${foreign.point} of ${from.host}, which its file does not name. Unmount that first.`,
+    );
+}
+
 async function byHand(shell: NodeShell, move: Move): Promise<void> {
   const { answers, to } = move;
-  const [[from], mount] = [primariesOf(answers), wantedBy(answers)?.mount];
+  const [from] = primariesOf(answers);
   const target = answers.hosts.find(({ host }) => host === to);
   if (target === undefined) return;
   if (from === undefined || from === target) return useOn(shell, answers, target);
   const mounts = from.duties?.mounts.map(({ point }) => point) ?? [];
-  const foreign = mounts.find((point) => point !== mount);
-  if (foreign !== undefined)
-    throw new ClusterError(
-      `it is mounted on ${foreign} of ${from.host}, which its file does not name. Unmount that first.`,
-    );
+  refuseForeignMount(answers, from);
+  let isDemoted = false;
   for (const point of mounts) await shell.run(from.host, 'umount', point);
   try {
     await shell.run(from.host, 'drbdadm', 'secondary', answers.name);
+    isDemoted = true;
     await useOn(shell, answers, target);
   } catch (error) {
     // They are named before the mount is back, which would hide its copies in containers.
     const holders = await holdersOn(shell, from.host, answers.name);
     await shell.run(to, 'drbdadm', 'secondary', answers.name).catch(() => undefined);
-    await (mount === undefined || mounts.length > 0 ? useOn(shell, answers, from) : undefined);
+    // Only what was done is undone: `drbdadm primary` would keep a node Primary that an open has promoted.
+    if (mounts.length > 0) await useOn(shell, answers, from);
+    else if (isDemoted) await shell.run(from.host, 'drbdadm', 'primary', answers.name);
     throw error instanceof ClusterError
       ? new ClusterError(`${error.message}${holders}\nIt is back on ${from.host}.`)
       : error;
   }
 }
 
-async function holdersOn(shell: NodeShell, node: string, resource: string): Promise<string> {
+export async function holdersOn(shell: NodeShell, node: string, resource: string): Promise<string> {
   const said = await shell.ask(node, 'udrbd', 'holders', resource).catch(() => '');
   return printable(
     said

@@ -1,4 +1,6 @@
-import { DiskState } from '../../src/contract/states';
+import { ConnectionState, DiskState } from '../../src/contract/states';
+import { whyBanned } from '../../src/diagnosis/cib';
+import { whyNoCorosyncQuorum } from '../../src/placement/obstacles';
 import { planDrain, planSpread, whyNeeded, whyNotTo } from '../../src/placement/choose-nodes';
 import { type Sample, sampleAnswers, silence } from '../status/sample-cluster';
 
@@ -72,4 +74,36 @@ test('nothing moves away from a Primary that does not answer', () => {
   const answers = sampleAnswers();
   silence(answers, 'n1');
   expect(whyNotTo(answers, 'n2')).toBe('n1 is Primary, and does not answer');
+});
+
+test('a node cannot be spared while it may have writes of its own', () => {
+  const answers = sampleAnswers();
+  for (const { resource } of answers.hosts) resource.options.quorum = 'off';
+  for (const peer of answers.hosts[0].resource.connections) peer.info.connection = ConnectionState.StandAlone;
+  expect(whyNeeded(answers, 'n2')).toMatch(/each may have data that the other lacks/);
+});
+
+/** As corosync-quorumtool 3.1 prints it. */
+const votes = (total: number, quorum: number): string => `Expected votes:   4
+Total votes:      ${total}
+Quorum:           ${quorum}  
+Flags:            Quorate 
+
+    Nodeid      Votes Name
+         1          1 a
+         3          1 c (local)
+`;
+
+test.each([
+  ['all four are up', [votes(4, 3)], false],
+  ['another is off', [votes(3, 3), ''], true],
+  ['another is drained, and still runs', [votes(4, 3), votes(4, 3)], true],
+  ['Corosync is stopped on it', ['', votes(3, 3)], false],
+])('whether Corosync needs a node when %s', (_, reports, isNeeded) =>
+  expect(whyNoCorosyncQuorum(reports) !== undefined).toBe(isNeeded),
+);
+
+test("the administrator's ban is found on its node only", () => {
+  const xml = '<constraints><rsc_location id="cli-ban-clone-r0-on-b" rsc="clone-r0" node="b"/></constraints>';
+  expect(['a', 'b'].map((node) => whyBanned(xml, 'clone-r0', node) !== undefined)).toEqual([false, true]);
 });
