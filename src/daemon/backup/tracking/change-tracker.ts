@@ -9,7 +9,7 @@ import { type DiskWaiter, Errno, type Log, type TimerHandle } from '../../../eng
 import { type ChangeMarker } from '../../../metadata/change-marker';
 import { type InputQueue } from '../../network/input-queue';
 import { BlockSet } from '../block-set';
-import { type ChangeFiles, type Checkpoint } from './change-files';
+import { type ChangeFiles, type Checkpoint, latestOfEachFile } from './change-files';
 import { blocksInRegions, WriteIntent } from './write-intent';
 
 /** Milliseconds: between two saves; that writes wait for the superblock; that a detach waits for the last save. */
@@ -282,10 +282,9 @@ export class ChangeTracker {
       return { checkpoints, changes: { unknown: 'this disk has no record that reaches back to it' } };
     if (size < first.size) return { checkpoints, changes: { unknown: 'the volume has shrunk' } };
     const blocks = new BlockSet();
-    for (const checkpoint of passed) {
-      await files.addTo(blocks, checkpoint);
-      blocks.add(checkpoint.size, size - checkpoint.size);
-    }
+    for (const checkpoint of latestOfEachFile(passed)) await files.addTo(blocks, checkpoint);
+    const least = Math.min(...passed.map((checkpoint) => checkpoint.size));
+    blocks.add(least, size - least);
     return { checkpoints, changes: { since: first.name, blocks } };
   }
   /** The store also flushes the image: what a power cut took back would change without a write. */
