@@ -58,7 +58,7 @@ const may = {
   ],
   placement: [...toolBase, 'status', 'health', 'lab', 'config', 'drbdadm/why'],
   dashboard: [...toolBase, 'status', 'health', 'lab', 'drbdadm/why'],
-  command: [...toolBase, 'lab/lab-host'],
+  command: [...toolBase, 'lab/lab-host', 'config', 'system'],
   setup: [
     ...toolBase,
     'command',
@@ -72,7 +72,7 @@ const may = {
     'drbdsetup',
     'system',
   ],
-  backup: [...toolBase, 'command', 'drbdadm/report', 'language', 'metadata', 'system'],
+  backup: [...toolBase, 'command', 'drbdadm/report', 'config', 'language', 'metadata', 'system'],
   scrub: [...toolBase, 'command', 'drbdadm/report', 'lab/size-text', 'config'],
   udrbd: [
     ...toolBase,

@@ -1,6 +1,6 @@
 /** `udrbd backup`: a resource as it is at one moment, while it is in use. */
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { recordBackup } from '../host-files/backup-records';
+import { areBackupsExpected, recordBackup } from '../host-files/backup-records';
 import { DiskState } from '../contract/states';
 import { drbdadm } from '../diagnosis/commands';
 import { errorCode, errorText } from '../program/system-error';
@@ -22,6 +22,8 @@ import { ToFile } from './to-file';
 import { type ProgramOptions, ToProgram } from './to-program';
 import { ToOutput, ToPipe } from './to-stream';
 import { takenDuringRestore } from '../diagnosis/unfinished-restore';
+import { repositoryIn } from '../command/restic';
+import { ToRestic } from './restic/to-restic';
 
 interface BackupOptions extends ProgramOptions, ChainOptions {
   readonly archive?: boolean;
@@ -40,6 +42,7 @@ interface BackupOptions extends ProgramOptions, ChainOptions {
 const TAKEN_BY = {
   'a file': [],
   'a chain': ['incremental', 'keep', 'newChain', 'nightly'],
+  'a restic repository': ['keep', 'newChain', 'nightly'],
   'a stream': ['pipe', 'archive'],
   'a command that reads the export': ['incremental', 'since', 'consumer', 'unchecked'],
 } as const satisfies Record<string, readonly (keyof BackupOptions)[]>;
@@ -66,6 +69,11 @@ function destinationOf(subject: Subject, words: readonly string[], options: Back
     refuseOthers('a stream', options);
     return isCommand ? new ToPipe(subject, words, archive) : new ToOutput(subject, archive);
   }
+  const repository = isCommand ? undefined : repositoryIn(first);
+  if (repository !== undefined) {
+    refuseOthers('a restic repository', options);
+    return new ToRestic(subject, first, repository, options);
+  }
   refuseOthers(isCommand ? 'a command that reads the export' : incremental ? 'a chain' : 'a file', options);
   if (isCommand) return new ToProgram(subject, words, options);
   if (!incremental) return new ToFile(subject, first);
@@ -73,7 +81,9 @@ function destinationOf(subject: Subject, words: readonly string[], options: Back
 }
 
 /** Without a time, only the attempt: a backup that never succeeds has an age, too. */
-function record({ directory, resource, devices }: Subject, time?: number): void {
+function record({ directory, resource, devices }: Subject, { nightly }: BackupOptions, time?: number): void {
+  // A copy somewhere else must not hide that those fail.
+  if (nightly !== true && areBackupsExpected(directory, resource.name)) return;
   try {
     for (const { volume, disk } of devices)
       if (disk !== undefined) recordBackup(directory, resource.name, volume, time);
@@ -131,7 +141,7 @@ async function backupTo(
   );
   const isSound = flaws.length === 0 && !isOfNoUse;
   await destination.afterwards?.(isSound);
-  if (isSound) record(subject, time);
+  if (isSound) record(subject, options, time);
   for (const sentence of flaws) say(2, `Warning: ${sentence}`);
   // It is kept: it may be all that is left of the former data.
   if (isOfNoUse)
@@ -144,7 +154,7 @@ async function backupTo(
 
 async function backup(given: string, words: readonly string[], options: BackupOptions): Promise<void> {
   const subject = await subjectOf(given);
-  record(subject);
+  record(subject, options);
   // Early too: a node that is cut off must not take a chain away from the one that is writing to it.
   const whole = subject.devices.filter(({ info }) => info.disk > DiskState.Inconsistent);
   refuseFlaws(
@@ -158,7 +168,7 @@ async function backup(given: string, words: readonly string[], options: BackupOp
   } catch (error) {
     const isBusy = error instanceof ChainInUse && options.nightly === true && !isStartedByHand();
     if (!(error instanceof NotOurTurn) && !isBusy) throw error;
-    if (error instanceof NotOurTurn) record(subject, error.time);
+    if (error instanceof NotOurTurn) record(subject, options, error.time);
     say(2, `No backup is taken on ${subject.host}: ${error.message}.`);
     process.exitCode = LEFT_TO_ANOTHER;
   } finally {
@@ -176,7 +186,11 @@ async function run(given: string, words: readonly string[], options: BackupOptio
     throw new SetupError('--list takes the folder of a chain, and no resource');
   if (check && target !== undefined)
     throw new SetupError('--check takes one file or folder, or - for standard input, and no resource');
-  if (mount) await mountPoint(given, target ?? '', options.scratch);
+  if ((check || list || mount) && repositoryIn(given) !== undefined)
+    throw new SetupError(
+      "use restic itself for that: 'restic snapshots', 'restic check --read-data', or 'restic dump SNAPSHOT /udrbd.tar'",
+    );
+  if (mount) await mountPoint(given, target ?? '', options);
   else if (list) listChain(given, json);
   else await (check ? checkBackup(given) : backup(given, words, options));
 }
@@ -184,7 +198,9 @@ async function run(given: string, words: readonly string[], options: BackupOptio
 /** One that works on a stored backup, and takes none. */
 function storedOption(name: 'check' | 'list' | 'mount', description: string): Option {
   const others = ['check', 'list', 'mount', 'freeze', 'asIs', ...Object.values(TAKEN_BY).flat()];
-  return new Option(`--${name}`, description).conflicts(others.filter((other) => other !== name));
+  return new Option(`--${name}`, description).conflicts(
+    others.filter((other) => other !== name && !(name === 'mount' && other === 'unchecked')),
+  );
 }
 
 function countOf(text: string): number {
@@ -196,12 +212,12 @@ export const backupCommand = (): Command =>
   new Command('backup')
     .description('save a resource as it is at one moment, while it is in use; best on a Secondary')
     .usage(
-      '[options] RESOURCE[/VOLUME] FILE | - | -- COMMAND...\n       udrbd backup --check FILE | FOLDER | -\n       udrbd backup --list [--json] FOLDER\n       udrbd backup --mount FOLDER | POINT.json DIRECTORY',
+      '[options] RESOURCE[/VOLUME] FILE | - | restic:REPOSITORY | -- COMMAND...\n       udrbd backup --check FILE | FOLDER | -\n       udrbd backup --list [--json] FOLDER\n       udrbd backup --mount FOLDER | POINT.json DIRECTORY',
     )
     .argument('<resource>', 'all of its volumes, or RESOURCE/VOLUME')
     .argument(
       '[destination...]',
-      "a new sparse file (a folder, for several volumes); - for standard output; or after '--' a command, in which {} or {VOLUME} becomes the URI of a read-only NBD export",
+      "a new sparse file (a folder, for several volumes); - for standard output; restic:REPOSITORY; or after '--' a command, in which {} or {VOLUME} becomes the URI of a read-only NBD export",
     )
     .option(
       '--incremental',
@@ -209,12 +225,12 @@ export const backupCommand = (): Command =>
     )
     .option(
       '--keep <count>',
-      'with --incremental: merge the oldest points, so that so many are left',
+      'with --incremental or restic: give up the oldest backups, so that so many are left',
       countOf,
     )
     .option(
       '--new-chain',
-      'with --incremental: begin a new chain, although the last one in that folder is gone',
+      "with --incremental: begin a new chain, although the last one in that folder is gone, or is another resource's",
     )
     .option(
       '--nightly',
@@ -234,7 +250,10 @@ export const backupCommand = (): Command =>
     )
     .option('--scratch <folder>', 'where blocks are kept that are overwritten meanwhile', '/var/tmp')
     .option('--inconsistent', 'as --as-is, and also read a disk that is Inconsistent')
-    .option('--unchecked', 'the command need not read all data of the export')
+    .option(
+      '--unchecked',
+      'the command need not read all data of the export; with --mount: do not read the point first',
+    )
     .addOption(storedOption('check', 'read a stored backup, and compare it with its checksums'))
     .addOption(storedOption('list', 'show the points of a chain, without reading their data'))
     .option('--json', 'with --list: print JSON')

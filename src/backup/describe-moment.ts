@@ -11,6 +11,11 @@ import { NbdPipeline } from './nbd-pipeline';
 import { PIECE } from './pieces';
 import { type Subject } from '../command/subject';
 import { isUnfinishedRestore } from '../diagnosis/unfinished-restore';
+import { mainConfigFile } from '../command/main-config';
+import { hasNoteOfInit } from '../config/file-of-init';
+import { loadConfig } from '../config/load-config';
+import { fromBytes, toBytes } from '../language/characters';
+import { machineFiles } from '../language/read-files';
 
 export function stateLine({ resource, host }: Subject, image: ImageFacts): string {
   const { volume, size, role, disk, currentUuid } = image;
@@ -35,6 +40,13 @@ async function headOf(directory: string, { minor, size }: ImageFacts): Promise<U
 const configurationOf = (resource: string): string =>
   secretsRemoved(ask('drbdadm', 'dump', resource) || (ask('drbdsetup', 'show', resource) ?? ''));
 
+function fileOfInit(name: string, nodeName: string): string | undefined {
+  const { config } = loadConfig({ configFile: toBytes(mainConfigFile()), nodeName, inherit: true });
+  const file = config.resources.find((resource) => resource.name === name)?.origin.file;
+  const read = file === undefined ? undefined : machineFiles.read(file);
+  return read?.kind === 'text' && hasNoteOfInit(read.text) ? secretsRemoved(fromBytes(read.text)) : undefined;
+}
+
 export async function describeMoment(
   subject: Subject,
   images: readonly ImageFacts[],
@@ -51,5 +63,12 @@ export async function describeMoment(
   }
   const { name: resource } = subject.resource;
   const configuration = `${configurationOf(resource)}\n`;
-  return { resource, host: subject.host, time: time.toISOString(), volumes, configuration };
+  return {
+    resource,
+    host: subject.host,
+    time: time.toISOString(),
+    volumes,
+    configuration,
+    resourceFile: fileOfInit(resource, subject.host),
+  };
 }

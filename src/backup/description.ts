@@ -37,6 +37,8 @@ export interface Description {
   readonly volumes: readonly VolumeDescription[];
   /** The resource in drbd.conf's form, without secrets. */
   readonly configuration: string;
+  /** Its file of `udrbd init`, without secrets, for `udrbd recover`. */
+  readonly resourceFile?: string | undefined;
 }
 
 export const descriptionText = (description: Description): string =>
@@ -122,3 +124,7 @@ export const withChecksums = (description: Description, checksums: readonly stri
   ...description,
   volumes: description.volumes.map((volume, index) => ({ ...volume, checksum: checksums[index] })),
 });
+
+/** Its data were current, and not known to be damaged. */
+export const isSound = ({ volumes }: Description): boolean =>
+  volumes.every(({ warnings }) => warnings.length === 0);

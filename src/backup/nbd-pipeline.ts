@@ -3,6 +3,7 @@ import net from 'node:net';
 import * as nbd from '../channel/nbd-exchanges';
 import { SetupError } from '../command/setup-error';
 import { NoVerdict } from './no-verdict';
+import { TRACKED_BLOCK } from '../channel/backup-line';
 
 const [STRUCTURED_MAGIC, DONE] = [0x668e33ef, 1];
 const Chunk = { DATA: 1, ERRORS: 32768 } as const;
@@ -11,7 +12,6 @@ const [READS_AS_ZEROS, ENOSPC] = [2, 28];
 const DO_NOT_FRAGMENT = 4;
 /** Bytes that one question for holes is about. */
 const [SHORTEST_LOOK, LONGEST_LOOK] = [1 << 20, 2 ** 31];
-const BLOCK = 4096;
 
 export interface Range {
   readonly offset: number;
@@ -157,7 +157,7 @@ export class NbdPipeline {
       }
     }
   }
-  /** Data and holes. A file system's holes may be smaller than a block of a checksum: those count as data. */
+  /** Data and holes. A file system's holes may be smaller than a tracked block, which a chain stores whole: those count as data. */
   async *ranges(start = 0, end = this.size): AsyncGenerator<Range> {
     let at = start;
     for await (const { offset, length, flags } of this.status(start, end)) {
@@ -165,7 +165,7 @@ export class NbdPipeline {
       const next =
         offset + length === end
           ? end
-          : Math.min(end, Math[isHole ? 'floor' : 'ceil']((offset + length) / BLOCK) * BLOCK);
+          : Math.min(end, Math[isHole ? 'floor' : 'ceil']((offset + length) / TRACKED_BLOCK) * TRACKED_BLOCK);
       if (next > at) yield { offset: at, length: next - at, isHole };
       at = Math.max(at, next);
     }

@@ -18,7 +18,7 @@ import { type ImageSink, readSummed } from './read-image';
 import { readWhole } from './restore/check-image';
 import { openBackup } from './restore/stored-backup';
 import { FlushedFile, forgetCached, notStored, syncFolder } from './stable-files';
-import { requireMountedStorage } from './storage';
+import { requireMountedStorage } from '../command/storage';
 import { imageName, type Subject } from '../command/subject';
 
 const OTHER_FORMAT = /\.(qcow2?|vmdk|vdi|vhdx?|tar|tgz|gz|xz|zst|bz2|lz4|zip)$/i;

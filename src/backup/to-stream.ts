@@ -18,6 +18,7 @@ import { PIECE, piecesOf, ZEROS } from './pieces';
 import { type ImageSink, readImage, readSummed } from './read-image';
 import { imageName, SECTOR, type Subject } from '../command/subject';
 import { startPrivately } from './private-program';
+import { say } from '../program/write-line';
 
 /**
  * The first byte goes alone, and whole sectors follow. So the length of the stream is a multiple of SECTOR only when the
@@ -125,8 +126,15 @@ export class ToOutput implements Destination {
     if (isTerminal(1)) throw new SetupError('an image is not written to a terminal: redirect the output');
   }
   async prepare(): Promise<void> {
-    if (fs.fstatSync(1).isFile())
-      this.lookAtSpace = await spaceWatch(this.subject, '/proc/self/fd/1', this.name);
+    const output = fs.fstatSync(1);
+    if (!output.isFile()) return;
+    try {
+      // The shell has made it, under the user's umask.
+      if ((output.mode & 0o077) !== 0) fs.fchmodSync(1, output.mode & 0o700);
+    } catch (error) {
+      say(2, `Warning: other users may read the file on standard output: ${errorText(error)}.`);
+    }
+    this.lookAtSpace = await spaceWatch(this.subject, '/proc/self/fd/1', this.name);
   }
   read(moment: Moment): Promise<void> {
     return this.stream.copy(this.subject, moment, this.isArchive);
@@ -177,13 +185,18 @@ export class ToPipe implements Destination {
     private readonly subject: Subject,
     private readonly command: readonly string[],
     private readonly isArchive: boolean,
+    private readonly env = process.env,
   ) {
     if (!isArchive) onlyOneVolume(subject);
     this.name = command[0] ?? '';
   }
   async read(moment: Moment): Promise<void> {
     const { reading, writing } = openPipe();
-    const child = startPrivately(this.command, { stdio: [reading, 'inherit', 'inherit'], detached: true });
+    const child = startPrivately(this.command, {
+      stdio: [reading, 'inherit', 'inherit'],
+      detached: true,
+      env: this.env,
+    });
     fs.closeSync(reading);
     const exit = exitOf(child);
     const early = exit.then((problem) => {

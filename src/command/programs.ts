@@ -27,10 +27,7 @@ const MINUTE = 60_000;
 
 /** Milliseconds after which a program counts as hanging. Some take time in proportion to the data. */
 function limitOf([program, ...words]: CommandLine): number {
-  if (
-    /^(mkfs|fallocate|resize2fs|xfs_growfs|btrfs|drbdmeta|umount|rm$)/.test(program) ||
-    words[0] === 'create-md'
-  )
+  if (/^(mkfs|resize2fs|xfs_growfs|btrfs|drbdmeta|umount|rm$)/.test(program) || words[0] === 'create-md')
     return 360 * MINUTE;
   return /^(corosync-cfgtool|cibadmin|crm_node|crm_attribute)$/.test(program) ? MINUTE : 10 * MINUTE;
 }

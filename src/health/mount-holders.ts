@@ -1,6 +1,7 @@
 /** Who keeps a file system busy or mounted, also where `mount`, `lsof` and `fuser` on the host show nothing. */
 import fs from 'node:fs';
-import { deviceBelow } from '../program/file-system-of';
+import path from 'node:path';
+import { deviceBelow, mountOf } from '../program/file-system-of';
 import { type Mount, readMounts } from '../system/mount-table';
 
 const MOST = 8;
@@ -35,12 +36,50 @@ function processText(proc: string, ...more: readonly string[]): string {
 }
 
 /** Reads links only, which never waits for the file system. */
-function fileBelow(proc: string, mounts: readonly Mount[]): string | undefined {
+function filesOf(proc: string): string[] {
   const descriptors = orElse(() => fs.readdirSync(`${proc}/fd`), []).map((fd) => `fd/${fd}`);
   const mapped = textOf(`${proc}/maps`).match(/(?<= )\/.*/g) ?? [];
-  return [...['cwd', 'exe', ...descriptors].map((name) => linkOf(`${proc}/${name}`)), ...mapped].find(
-    (file) => mounts.some(({ point }) => `${file}/`.startsWith(`${point}/`)),
-  );
+  return [...['cwd', 'exe', ...descriptors].map((name) => linkOf(`${proc}/${name}`)), ...mapped];
+}
+
+const isWithin = (file: string, folder: string): boolean => `${file}/`.startsWith(path.join(folder, '/'));
+
+const processes = (): string[] =>
+  fs.readdirSync('/proc').flatMap((name) => (/^\d+$/.test(name) ? `/proc/${name}` : []));
+
+const theFirst = (found: string[]): string[] =>
+  found.length > MOST ? [...found.slice(0, MOST), `${found.length - MOST} more processes hold it.`] : found;
+
+/** Sentences about the processes outside of `units` that use what is in a folder, under whatever name they see it. */
+export function folderUsers(given: string, units: readonly string[]): string[] {
+  const folder = fs.realpathSync(given);
+  const { device, root = '/', point = '/' } = mountOf(folder) ?? {};
+  const place = path.join(root, path.relative(point, folder));
+  const spaces = new Map<string, readonly Mount[]>();
+  const ownSpace = linkOf('/proc/self/ns/mnt');
+  const found = processes().flatMap((proc) => {
+    if (
+      textOf(`${proc}/cgroup`)
+        .split(/[/\n]/)
+        .some((part) => part !== '' && units.includes(part))
+    )
+      return [];
+    const space = linkOf(`${proc}/ns/mnt`);
+    const isFirst = !spaces.has(space);
+    const mounts = spaces.getOrInsertComputed(space, () => orElse(() => readMounts(proc), []));
+    const ofDevice = mounts.filter((one) => one.device === device);
+    // A container would go on using the moved folder, even if it has no file open now.
+    const bound = ofDevice.find((one) => one.root !== place && isWithin(one.root, place));
+    if (bound !== undefined && isFirst)
+      return `${processText(proc)} has a part of it mounted on ${bound.point}.`;
+    const names = ofDevice.flatMap((one) =>
+      isWithin(place, one.root) ? path.join(one.point, path.relative(one.root, place), '/') : [],
+    );
+    if (space === ownSpace) names.push(`${folder}/`);
+    const file = filesOf(proc).find((one) => names.some((name) => one.startsWith(name)));
+    return file === undefined ? [] : `${processText(proc)} uses ${file}.`;
+  });
+  return theFirst(found);
 }
 
 /**
@@ -54,9 +93,7 @@ export function mountHolders(devices: readonly string[]): string[] {
     );
   const [ownSpace, own] = [linkOf('/proc/self/ns/mnt'), mountsIn('/proc/self')];
   const spaces = new Map<string, readonly Mount[]>();
-  const pids = devices.length === 0 ? [] : fs.readdirSync('/proc').filter((name) => /^\d+$/.test(name));
-  const found = pids.flatMap((pid) => {
-    const proc = `/proc/${pid}`;
+  const found = (devices.length === 0 ? [] : processes()).flatMap((proc) => {
     const space = linkOf(`${proc}/ns/mnt`);
     // A process sees only the mounts below its root.
     const view = `${space} ${linkOf(`${proc}/root`)}`;
@@ -66,13 +103,11 @@ export function mountHolders(devices: readonly string[]): string[] {
     );
     if (mounts[0] === undefined) return [];
     const where = space === ownSpace ? [] : [`mount namespace ${/\d+/.exec(space)?.[0]}`];
-    const file = fileBelow(proc, mounts);
+    const file = filesOf(proc).find((one) => mounts.some(({ point }) => isWithin(one, point)));
     if (file !== undefined) return `${processText(proc, ...where)} uses ${file}.`;
     return isFirst && own.length === 0
       ? `${processText(proc, ...where)} has it mounted on ${mounts[0].point}.`
       : [];
   });
-  return found.length > MOST
-    ? [...found.slice(0, MOST), `${found.length - MOST} more processes hold it.`]
-    : found;
+  return theFirst(found);
 }

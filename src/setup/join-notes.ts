@@ -7,6 +7,7 @@ import { kindOfTarget } from '../status/notify/targets';
 import { FILESYSTEMS, type JoinNotes, MANAGERS } from './cluster';
 import { isLogSize } from './log-size';
 import { SetupError } from '../command/setup-error';
+import { isPlainRepository } from '../command/restic';
 
 export function sizeText(bytes: number): string {
   const power = [4, 3, 2, 1].find((each) => bytes % 1024 ** each === 0) ?? 0;
@@ -108,7 +109,9 @@ export function readNotes(text: string, file: string): JoinNotes {
     services: all('service', (value) => (/^\w/.test(value) ? value : undefined)),
     manager: all('manager', (value) => MANAGERS.find((name) => name === value))[0],
     scrub: all('scrub', (value) => (/^(yes|no)$/.test(value) ? value === 'yes' : undefined))[0],
-    backup: all('backup', (value) => (value === 'no' ? false : PLAIN_FOLDER.exec(value)?.[0]))[0],
+    backup: all('backup', (value) =>
+      value === 'no' ? false : isPlainRepository(value) ? value : PLAIN_FOLDER.exec(value)?.[0],
+    )[0],
     identity: all('identity', (value) => /^[\da-f]{16}$/.exec(value)?.[0])[0],
     removed: all('removed', (value) => {
       const [, id, name] = /^(\d+)\s+(\w\S*)$/.exec(value) ?? [];

@@ -2,7 +2,7 @@
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
-import { defaultConfigFile, loadConfig } from '../config/load-config';
+import { loadConfig } from '../config/load-config';
 import { type LoadResult } from '../config/load-types';
 import { type Host, type Resource } from '../config/model';
 import { hostName } from '../host-files/run-directory';
@@ -14,6 +14,7 @@ import { checkSafe, whyUnsafe } from './join/put-file';
 import { readNotes } from './join-notes';
 import { SetupError } from '../command/setup-error';
 import { timeoutsIn } from './timeouts';
+import { mainConfigFile } from '../command/main-config';
 
 export interface ClusterFile {
   readonly cluster: Cluster;
@@ -29,7 +30,7 @@ export const setUpAnew = ({ name }: Cluster): string =>
   `Run 'udrbd remove ${name}', which keeps the data, then 'udrbd init' anew and 'udrbd apply --data-on HOST'.`;
 
 export const thisNodeName = (): string => hostName(process.env, os.hostname);
-export const mainConfigFile = (): string => path.resolve(process.env.UDRBD_CONFIG || defaultConfigFile());
+export { mainConfigFile };
 
 export const loadFile = (file: string): LoadResult =>
   loadConfig({ configFile: toBytes(file), nodeName: thisNodeName(), inherit: true });

@@ -1,6 +1,7 @@
 /** Calls on opened files and block devices that wait for the disk: for the tools, never for the daemon. */
+import fs from 'node:fs';
 import os from 'node:os';
-import { cFunction } from './libc';
+import { cFunction, checked } from './libc';
 import { blockIoctl, withLargeOffsets } from './processor';
 
 /** FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE */
@@ -11,6 +12,9 @@ const SEEK_DATA = 3;
 const ioctl = cFunction<[number, number, BigUint64Array]>('int ioctl(int, unsigned long, void *)');
 const fallocate = cFunction<[number, number, number, number]>(
   () => `int ${withLargeOffsets('fallocate')}(int, int, int64_t, int64_t)`,
+);
+const posixFallocate = cFunction<[number, number, number]>(
+  () => `int ${withLargeOffsets('posix_fallocate')}(int, int64_t, int64_t)`,
 );
 const fadvise = cFunction<[number, number, number, number]>(
   () => `int ${withLargeOffsets('posix_fadvise')}(int, int64_t, int64_t, int)`,
@@ -35,3 +39,15 @@ export const punchHoleNow = (fd: number, offset: number, length: number): boolea
 
 /** Makes the page cache forget the clean pages of the file. */
 export const dropCleanPagesNow = (fd: number): void => void fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+
+/** Allocates the range, and enlarges the file to its end. Throws what the file system says. */
+export function reserveNow(file: string, offset: number, length: number): void {
+  const fd = fs.openSync(file, 'r+');
+  try {
+    // It returns the errno itself.
+    checked(-posixFallocate(fd, offset, length), 'posix_fallocate', file);
+    fs.fsyncSync(fd);
+  } finally {
+    fs.closeSync(fd);
+  }
+}

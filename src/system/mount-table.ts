@@ -5,6 +5,8 @@ export interface Mount {
   readonly id: number;
   /** `MAJOR:MINOR`. Btrfs shows a number of its own, with major 0: there only `source` names the device. */
   readonly device: string;
+  /** The folder of the file system that is seen at `point`: `/`, but for a bind mount. */
+  readonly root: string;
   readonly point: string;
   readonly type: string;
   readonly source: string;
@@ -20,11 +22,11 @@ export const unescapeMount = (text: string): string =>
 export function parseMounts(table: string): readonly Mount[] {
   return table.split('\n').flatMap((line) => {
     const words = line.includes('\\') ? line.split(' ').map(unescapeMount) : line.split(' ');
-    const { 0: id, 2: device = '', 4: point } = words;
+    const { 0: id, 2: device = '', 3: root = '', 4: point } = words;
     const { 1: type = '', 2: source = '', 3: options = '' } = words.slice(words.indexOf('-', 5));
     return point === undefined
       ? []
-      : { id: Number(id), device, point, type, source, options: options.split(',') };
+      : { id: Number(id), device, root, point, type, source, options: options.split(',') };
   });
 }
 

@@ -25,6 +25,7 @@ import { initCommand } from '../setup/init/init-command';
 import { joinCommand } from '../setup/join/join-command';
 import { removeCommand } from '../setup/remove/remove-command';
 import { scrubCommand } from '../scrub/scrub-command';
+import { recoverCommand } from './recover-command';
 import { unitsCommand } from './units-command';
 import { SetupError } from '../command/setup-error';
 import { ControlError } from '../program/control-error';
@@ -66,7 +67,8 @@ function describe(): Command {
   for (const command of [statusCommand(), dashboardCommand(), ...placementCommands(), notifyCommand()])
     program.addCommand(command);
   for (const command of placementHelpers()) program.addCommand(command, { hidden: true });
-  program.addCommand(backupCommand()).addCommand(restoreCommand()).addCommand(scrubCommand());
+  program.addCommand(backupCommand()).addCommand(restoreCommand());
+  program.addCommand(withUsualModes(recoverCommand())).addCommand(scrubCommand());
   program.addCommand(clearTextCommand());
   program
     .addCommand(withUsualModes(nodeCommand()), { hidden: true })

@@ -18,7 +18,7 @@ const WHERE = 'crm_resource --resource services-db --locate --quiet';
   async () => {
     const site = new Site();
     const [install, setUp] = stepsOf(pageText('docs/getting-started.md'));
-    const [overwrite, saveRest, setUpAgain, getFile, ...others] = stepsOf(pageText('docs/restore.md'));
+    const [overwrite, saveRest, recover, getFile, ...others] = stepsOf(pageText('docs/restore.md'));
     const follow = async (...steps: readonly (Step | undefined)[]): Promise<void> => {
       for (const step of steps) {
         if (step?.kind !== 'type') throw new Error('a page has changed');
@@ -59,7 +59,7 @@ const WHERE = 'crm_resource --resource services-db --locate --quiet';
       for (const node of NODES) await site.hosts.wipe(node);
       fs.renameSync(saved, path.join(upperOf('n1'), 'backup'));
       await Promise.all(NODES.map((node) => site.powerOn(node)));
-      await follow(install, setUpAgain, overwrite);
+      await follow(install, recover);
       expect(await sql('table notes')).toBe('saved\n');
     } finally {
       await site.hosts.destroy();

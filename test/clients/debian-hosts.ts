@@ -16,7 +16,7 @@ const SOURCES = path.resolve(__dirname, '../..');
 const PACKAGES = [
   'apt libatomic1 drbd-utils kmod systemd e2fsprogs xfsprogs iproute2 procps curl openssh-server openssh-client',
   'corosync pacemaker pacemaker-cli-utils crmsh resource-agents fence-agents-ipmilan postgresql',
-  'qemu-utils qemu-system-common restic borgbackup zstd prometheus-node-exporter monitoring-plugins-contrib',
+  'qemu-utils libnbd-bin restic borgbackup zstd prometheus-node-exporter monitoring-plugins-contrib',
 ].join(' ');
 
 /** Why this machine cannot have such hosts; undefined if it can. */

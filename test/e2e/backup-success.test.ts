@@ -77,7 +77,7 @@ withPrograms('nbdinfo')('each consumer has its own checkpoint, which advances on
 withQemu('a point whose end the storage has dropped is not added', async () => {
   const lossy = mock(
     'qemu-nbd',
-    'PATH=${PATH#*:} qemu-nbd "$@" || exit; case "$*" in *unsafe*) truncate -s -256K "${@: -1}";; esac',
+    'PATH=${PATH#*:} qemu-nbd "$@" || exit; case "$*" in *unsafe*) truncate -s -256K chain/*.qcow2.partial;; esac',
   );
   for (const value of [1, 2]) {
     await fill(value, 1);
@@ -199,28 +199,31 @@ test('under Pacemaker the services are stopped for the restore, and stay so if i
   await lab.on('beta', 'secondary', 'r0');
 });
 
-asRootWith('qemu-storage-daemon', 'mkfs.ext4')(
-  'a point is mounted read-only, and stays as it is',
-  async () => {
-    const restoreFile = (text: string): string =>
-      `mkdir -p tree && echo ${text} > tree/file && mkfs.ext4 -qF -d tree fs 16M && udrbd restore --yes r0/0 fs && ${POINT}`;
-    await succeeds('alpha', `${restoreFile('monday')} && ${restoreFile('tuesday')} && mkdir mnt 'a,b'`);
-    await fails('alpha', `udrbd backup --mount --scratch a,b chain absent`, /mount has failed/);
-    try {
-      await succeeds(
-        'alpha',
-        'udrbd backup --mount --scratch a,b chain/000001*json mnt && cat mnt/file',
-        /^monday$/m,
-      );
-      await fails('alpha', 'touch mnt/new', /Read-only/);
-      await succeeds('alpha', `${POINT} --keep 1`, /No point is merged while/);
-    } finally {
-      await succeeds('alpha', 'umount mnt');
-    }
-    await until('nothing is left of it', () => fs.readdirSync(path.join(folder, 'a,b')).length === 0);
-    await succeeds('alpha', 'udrbd backup --check chain', /Checked all 3 points/);
-  },
-);
+asRootWith(
+  'nbdfuse',
+  'qemu-nbd',
+  'mkfs.ext4',
+)('a point is mounted read-only, and stays as it is', async () => {
+  const restoreFile = (text: string): string =>
+    `mkdir -p tree && echo ${text} > tree/file && mkfs.ext4 -qF -d tree fs 16M && udrbd restore --yes r0/0 fs && ${POINT}`;
+  await succeeds('alpha', `${restoreFile('monday')} && ${restoreFile('tuesday')} && mkdir mnt 'a,b'`);
+  await fails('alpha', `udrbd backup --mount --scratch a,b chain absent`, /mount has failed/);
+  try {
+    await succeeds(
+      'alpha',
+      'udrbd backup --mount --scratch a,b chain/000001*json mnt && cat mnt/file',
+      /^monday$/m,
+    );
+    await fails('alpha', 'touch mnt/new', /Read-only/);
+    await succeeds('alpha', `${POINT} --keep 1`, /No point is merged while/);
+  } finally {
+    await succeeds('alpha', 'umount mnt');
+  }
+  await until('nothing is left of it', () => fs.readdirSync(path.join(folder, 'a,b')).length === 0);
+  await succeeds('alpha', 'udrbd backup --check chain', /Checked all 3 points/);
+  await succeeds('alpha', `sed -i s/monday/Monday/ chain/000001*.qcow2`);
+  await fails('alpha', 'udrbd backup --mount chain/000001*json mnt', /is damaged.*--unchecked/);
+});
 
 asRootWith('mkfs.btrfs')('all subvolumes of a btrfs are one file system, on its block device', async () => {
   const [device, top] = [storage.loop(storage.image(128 * MiB)), path.join(folder, 'top')];

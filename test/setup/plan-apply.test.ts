@@ -174,3 +174,37 @@ test('one of two disks is not replaced under a Primary that needs both copies', 
     /would lose quorum.*quorum-minimum-redundancy is 2/,
   );
 });
+
+test('blank disks are not declared UpToDate while a node remembers the resource', () => {
+  const lost = { ...fresh, isInstalled: true, hasLostDisk: true };
+  expect(() => order(three, { a: fresh, b: lost, c: fresh })).toThrow('Missing or blank: /d on b.');
+  expect(order(three, { a: good, b: lost, c: good })).toContain('set-up b');
+});
+
+test('a new disk may not have larger sectors than the data can be used with', () => {
+  const plan = (largestUsable: number): string =>
+    order(four, {
+      a: { ...good, sectors: { largestUsable } },
+      b: good,
+      c: good,
+      d: { ...fresh, sectors: { ofNewDisk: 4096 } },
+    });
+  expect(() => plan(512)).toThrow('the new disk of d has sectors of 4096 bytes');
+  expect(plan(4096)).toContain('set-up d');
+});
+
+test('a disk is overwritten only after the one with the data is attached', () => {
+  const wiped = { ...fresh, changes: [{ text: 'overwrite', destroysData: true }] };
+  expect(order(three, { a: { ...fresh, becomesSource: true }, b: wiped, c: fresh })).toMatch(
+    /^set-up c, set-up a, set-up b/,
+  );
+});
+
+test('removals may leave a single node, and a new resource needs two', () => {
+  expect(changedCluster({ ...nothing, remove: ['a', 'c'] }, three).nodes.map(({ name }) => name)).toEqual([
+    'b',
+  ]);
+  expect(() =>
+    newCluster({ ...nothing, name: 'r0', node: node.slice(2), disk: ['/d'] }, numbers, '/etc'),
+  ).toThrow('at least two');
+});

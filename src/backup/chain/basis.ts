@@ -4,7 +4,9 @@ import { type VolumeDescription } from '../description';
 import { PIECE } from '../pieces';
 import { type BlockSums } from './block-sums';
 import { type Chain, chainFileOf } from './chain';
-import { readChecksum, readData, wrongChecksum } from './read-points';
+import { readData, wrongChecksum } from './read-points';
+import { Checksum } from '../checksum';
+import { Layers } from './layers';
 
 /** Each backup reads back another slice, so that damage is found even if nobody runs --check. */
 const [MOST_SLICES, SMALLEST_SLICE] = [100, 64 * PIECE];
@@ -23,14 +25,18 @@ export async function checkBasis(
   sums: BlockSums,
 ): Promise<void> {
   const file = chain.imageOf(point, volume);
-  for (const each of chain.filesOf(point, volume)) {
+  using image = new Layers(file);
+  for (const each of chain.filesOf(point, volume, image.files)) {
     const damage = chain.damageOf(chainFileOf(each)?.point ?? '');
     if (damage !== undefined) throw new SetupError(damage);
   }
   sums.load();
   if (sums.checksum.text === checksum) {
     const slice = sliceFor(point, size);
-    if ((await readChecksum(file, ...slice)).checksum === sums.checksumOf(...slice)) return;
+    const [found, memory] = [new Checksum(), new Uint8Array(PIECE)];
+    for (const { offset, length } of image.pieces(...slice))
+      found.add(offset, image.read(offset, memory.subarray(0, length)));
+    if (found.text === sums.checksumOf(...slice)) return;
     throw new SetupError(wrongChecksum(file));
   }
   sums.clear();

@@ -121,11 +121,15 @@ export class Chain {
   }
 
   /** The image and those that it is based on. Throws if one is missing, or cut off: qemu would read zeros there. */
-  filesOf(point: string, volume: number): readonly string[] {
-    const [points, files] = [this.points(), filesOfChain(this.imageOf(point, volume))];
+  filesOf(
+    point: string,
+    volume: number,
+    files = filesOfChain(this.imageOf(point, volume)),
+  ): readonly string[] {
+    const points = new Set(this.points());
     for (const file of files) {
       const own = chainFileOf(file)?.point ?? '';
-      const volumes = points.includes(own) ? this.describe(own).volumes : [];
+      const volumes = points.has(own) ? this.describe(own).volumes : [];
       const { fileBytes = 0 } = volumes.find((one) => one.volume === volume)?.link ?? {};
       if (fs.statSync(file).size < fileBytes) throw new SetupError(`${file} is cut off`);
     }

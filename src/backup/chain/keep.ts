@@ -3,7 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { SetupError } from '../../command/setup-error';
 import { Checksum } from '../checksum';
-import { type Description, type VolumeDescription } from '../description';
+import { type Description, isSound, type VolumeDescription } from '../description';
 import { forgetCached, syncFolder } from '../stable-files';
 import { type Chain, chainFileOf } from './chain';
 import { checkChain } from './check-chain';
@@ -31,8 +31,7 @@ async function checkHeir(
 
 function isGood(chain: Chain, point: string): boolean {
   try {
-    const { volumes } = chain.describe(point);
-    return chain.damageOf(point) === undefined && volumes.every(({ warnings }) => warnings.length === 0);
+    return chain.damageOf(point) === undefined && isSound(chain.describe(point));
   } catch (error) {
     if (error instanceof SetupError) return false;
     throw error;

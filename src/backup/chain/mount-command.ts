@@ -9,18 +9,19 @@ import { isInstalled } from '../../command/programs';
 import { SetupError } from '../../command/setup-error';
 import { originOf } from '../description';
 import { Guardian } from '../guardian';
-import { checkForm } from '../restore/check-image';
+import { checkForm, readWhole } from '../restore/check-image';
 import { openBackup, type StoredImage } from '../restore/stored-backup';
 import { type Chain, chainFileOf } from './chain';
 import { createOverlay } from './qcow2';
+import { wrongChecksum } from './read-points';
 
-const SERVER = 'qemu-storage-daemon';
+/** QEMU's own FUSE export is left out of the builds for RHEL. */
+const SERVER = 'nbdfuse';
 /** By libblkid's name. XFS refuses a second file system with the same UUID. */
 const MOUNT_OPTIONS: Readonly<Record<string, string>> = { xfs: 'ro,nosuid,nodev,nouuid' };
 
 /** Outlives the command. When the loop device has gone with the last unmount, it ends the server. $1: the scratch folder. */
 const CLEAN_UP = `while [ "$(losetup --associated "$1/image")" ]; do sleep 1; done
-kill "$(cat "$1/pid")"; while [ -e "$1/pid" ] && kill -0 "$(cat "$1/pid")"; do sleep 0.1; done
 umount --lazy "$1/image"; rm -rf -- "$1"`;
 
 function must(...command: readonly [string, ...string[]]): string {
@@ -47,18 +48,20 @@ function requireMountable(chain: Chain, image: StoredImage): void {
 
 /** Resolves when FOLDER/image is the point's image. The server holds `lock`, so that the point is not merged away. */
 async function serve(folder: string, lock: number | undefined): Promise<void> {
-  const place = (name: string): string => path.join(folder, name).replaceAll(',', ',,');
+  const place = (name: string): string => path.join(folder, name);
   fs.writeFileSync(path.join(folder, 'image'), '', { mode: 0o600 });
   const log = fs.openSync(path.join(folder, 'log'), 'w', 0o600);
   const server = startProgram(
     [
       SERVER,
-      ...['--blockdev', `qcow2,node-name=point,file.driver=file,file.filename=${place('overlay.qcow2')}`],
-      ...[
-        '--export',
-        `fuse,id=point,node-name=point,writable=on,allow-other=off,mountpoint=${place('image')}`,
-      ],
-      ...['--pidfile', path.join(folder, 'pid')],
+      '--pidfile',
+      place('pid'),
+      place('image'),
+      '--socket-activation',
+      'qemu-nbd',
+      '-f',
+      'qcow2',
+      place('overlay.qcow2'),
     ],
     { stdio: ['ignore', 'ignore', log, lock ?? 'ignore'], detached: true, cwd: '/' },
   );
@@ -70,11 +73,28 @@ async function serve(folder: string, lock: number | undefined): Promise<void> {
       );
 }
 
-export async function mountPoint(given: string, target: string, scratch: string): Promise<void> {
+/** The checksum is of the whole image, and a file system hands out whatever it reads. */
+async function requireUndamaged(image: StoredImage): Promise<void> {
+  if ((await readWhole(image)).checksum !== image.described?.checksum)
+    throw new SetupError(
+      `${wrongChecksum(image.name)}. 'udrbd backup --check' finds a good point. With --unchecked this one is mounted, and files in it may be wrong`,
+    );
+}
+
+interface MountOptions {
+  readonly scratch: string;
+  readonly unchecked?: boolean;
+}
+
+export async function mountPoint(
+  given: string,
+  target: string,
+  { scratch, unchecked }: MountOptions,
+): Promise<void> {
   if (process.geteuid?.() !== 0) throw new SetupError('mounting a backup needs root');
   if (!isInstalled(SERVER))
     throw new SetupError(
-      `mounting a backup needs ${SERVER}: install qemu-system-common (Debian 12), qemu-utils or qemu-img`,
+      `mounting a backup needs ${SERVER}: install libnbd-bin (Debian, Ubuntu) or nbdfuse (RHEL, SUSE)`,
     );
   const { chain, images, description } = await openBackup(given);
   const [image, another] = images;
@@ -87,6 +107,7 @@ export async function mountPoint(given: string, target: string, scratch: string)
       `that point has ${images.length} volumes. Name the file of one, such as ${image.name}`,
     );
   requireMountable(chain, image);
+  if (unchecked !== true) await requireUndamaged(image);
   const folder = fs.mkdtempSync(path.join(path.resolve(scratch), 'udrbd-mount-'));
   const guardian = new Guardian(CLEAN_UP, [folder]);
   try {

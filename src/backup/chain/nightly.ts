@@ -6,7 +6,6 @@ import { DiskState } from '../../contract/states';
 import { isConnected, peerName } from '../../diagnosis/finding';
 import { say } from '../../program/write-line';
 import { ask } from '../../command/programs';
-import { type Description } from '../description';
 import { syncFolder } from '../stable-files';
 import { type Subject } from '../../command/subject';
 import { Chain } from './chain';
@@ -62,9 +61,15 @@ export function isStartedByHand(): boolean {
   return fired <= ended || Date.now() - fired > LONGEST_START;
 }
 
+interface Last {
+  readonly host: string;
+  readonly time: string;
+  readonly isSound: boolean;
+}
+
 /** The node that took the last backup goes on while it can: it alone knows what has changed since. Throws `NotOurTurn`. */
-export function requireOurTurn({ resource }: Subject, last: Description | undefined): void {
-  if (last === undefined || last.volumes.some(({ warnings }) => warnings.length > 0)) return;
+export function requireOurTurn({ resource }: Subject, last: Last | undefined): void {
+  if (last === undefined || !last.isSound) return;
   const isFit = (peer: ConnectionSnapshot): boolean =>
     isConnected(peer) && peer.peerDevices.every(({ info }) => info.disk === DiskState.UpToDate);
   const time = Date.parse(last.time);

@@ -1,27 +1,39 @@
 /** Write what is read of an image into its qcow2 file, and keep the sums of its blocks. */
 import { TRACKED_BLOCK } from '../../channel/backup-line';
 import { type Range } from '../nbd-pipeline';
-import { piecesOf, runsIn, writeSparsely, ZEROS } from '../pieces';
+import { runsIn, writeSparsely, ZEROS } from '../pieces';
 import { type ImageSink } from '../read-image';
 import { type FlushedFile } from '../stable-files';
 import { type BlockSums } from './block-sums';
 import { type ServedImage } from './qcow2';
+import { BLOCK } from '../checksum';
+import { type Layers } from './layers';
 
 export class QcowSink implements ImageSink {
   /** Bytes that differ from the image before. */
   changed = 0;
 
-  /** `sums`: of what `target` reads as now. `isFull`: it is empty. */
+  /** `sums`: of `basis`, the image before. A full backup has none. */
   constructor(
     private readonly target: ServedImage['image'],
     private readonly file: FlushedFile,
     private readonly sums: BlockSums,
-    private readonly isFull: boolean,
+    private readonly basis: Layers | undefined,
   ) {}
 
   async take(range: Range, bytes: Uint8Array | undefined): Promise<void> {
-    if (!this.isFull) await (bytes === undefined ? this.clear(range) : this.replace(range.offset, bytes));
-    else if (bytes !== undefined) await this.fill(range.offset, bytes);
+    const { basis } = this;
+    if (bytes !== undefined)
+      return basis === undefined ? this.fill(range.offset, bytes) : this.replace(basis, range.offset, bytes);
+    if (basis === undefined) return;
+    for (const { offset, length } of basis.pieces(range.offset, range.offset + range.length)) {
+      // The image before may have ended within a tracked block.
+      const whole = Math.min(
+        Math.ceil(length / TRACKED_BLOCK) * TRACKED_BLOCK,
+        range.offset + range.length - offset,
+      );
+      await this.replace(basis, offset, ZEROS.subarray(0, whole));
+    }
   }
   private async fill(start: number, bytes: Uint8Array): Promise<void> {
     this.sums.put(start, bytes);
@@ -31,13 +43,18 @@ export class QcowSink implements ImageSink {
     }
   }
   /** After a crash whole regions count as changed. Only what differs is stored, and an equal CRC does not prove that nothing does. */
-  private async replace(start: number, bytes: Uint8Array): Promise<void> {
-    if (this.sums.put(start, bytes) === 0) return this.store(start, bytes);
-    const old = Buffer.allocUnsafe(bytes.length);
-    await this.target.read(start, old);
+  private async replace(basis: Layers, start: number, bytes: Uint8Array): Promise<void> {
+    if (start % TRACKED_BLOCK !== 0) throw new RangeError(`byte ${start} begins no tracked block`);
+    const blockAt = (all: Uint8Array, at: number): Uint8Array => all.subarray(at, at + TRACKED_BLOCK);
+    const mayBeSame = Array.from({ length: Math.ceil(bytes.length / TRACKED_BLOCK) }, (_, index) => {
+      const block = blockAt(bytes, index * TRACKED_BLOCK);
+      return this.sums.put(start + index * TRACKED_BLOCK, block) === Math.ceil(block.length / BLOCK);
+    });
+    if (!mayBeSame.includes(true)) return this.store(start, bytes);
+    const old = basis.read(start, Buffer.allocUnsafe(bytes.length));
     const differsAt = (at: number): boolean =>
       at < bytes.length &&
-      !old.subarray(at, at + TRACKED_BLOCK).equals(bytes.subarray(at, at + TRACKED_BLOCK));
+      (!mayBeSame[at / TRACKED_BLOCK] || Buffer.compare(blockAt(old, at), blockAt(bytes, at)) !== 0);
     for (let at = 0; at < bytes.length; at += TRACKED_BLOCK) {
       const from = at;
       while (differsAt(at)) at += TRACKED_BLOCK;
@@ -48,11 +65,5 @@ export class QcowSink implements ImageSink {
     this.changed += bytes.length;
     await writeSparsely(this.target, start, bytes);
     await this.file.onWritten(bytes.length);
-  }
-  private async clear({ offset, length }: Range): Promise<void> {
-    for await (const range of this.target.ranges(offset, offset + length))
-      if (!range.isHole)
-        for (const piece of piecesOf(range))
-          await this.replace(piece.offset, ZEROS.subarray(0, piece.length));
   }
 }

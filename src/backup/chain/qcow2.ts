@@ -1,4 +1,4 @@
-/** qemu-img and qemu-nbd do all that touches a qcow2 file. */
+/** qemu-img and qemu-nbd do all that writes a qcow2 file, and read it for checks and restores. */
 import fs from 'node:fs';
 import os from 'node:os';
 import path from 'node:path';
@@ -8,6 +8,7 @@ import { isInstalled } from '../../command/programs';
 import { SetupError } from '../../command/setup-error';
 import { NbdPipeline } from '../nbd-pipeline';
 import { NoVerdict } from '../no-verdict';
+import { TRACKED_BLOCK } from '../../channel/backup-line';
 
 /** Its flags are the number of the file in the chain that has the range, from 1; 0 if none has. */
 export const DEPTH_CONTEXT = 'qemu:allocation-depth';
@@ -37,10 +38,13 @@ function qemuImg(...words: readonly string[]): string {
   throw qemuError('qemu-img', signal === undefined ? { code: exitCode } : { signal }, text);
 }
 
+/** Such a cluster is a tracked block. It is written whole, so the files below need not be opened for it. */
+export const hasSmallClusters = (size: number): boolean => size <= LARGEST_WITH_SMALL_CLUSTERS;
+
 /** `backing`: a file in the same folder. Small clusters keep scattered changes small. */
 export function createImage(file: string, size: number, backing: string | undefined): void {
-  const cluster = backing === undefined || size > LARGEST_WITH_SMALL_CLUSTERS ? '64k' : '8k';
-  const below = backing === undefined ? [] : ['-F', 'qcow2', '-b', path.basename(backing)];
+  const cluster = backing !== undefined && hasSmallClusters(size) ? TRACKED_BLOCK : '64k';
+  const below = backing === undefined ? [] : ['-u', '-F', 'qcow2', '-b', path.basename(backing)];
   fs.writeFileSync(file, '', { mode: 0o600 });
   qemuImg('create', '-q', '-f', 'qcow2', '-o', `cluster_size=${cluster}`, ...below, file, String(size));
 }
@@ -73,7 +77,12 @@ export function commitInto(base: string, file: string): void {
  * flush it twice for each new table, to keep a file whole that is not in use yet.
  */
 export class ServedImage {
-  static async open(file: string, access: 'read' | 'write', context?: string): Promise<ServedImage> {
+  /** `write-alone`: without the files that it is based on. */
+  static async open(
+    file: string,
+    access: 'read' | 'write' | 'write-alone',
+    context?: string,
+  ): Promise<ServedImage> {
     using folder = fs.mkdtempDisposableSync(path.join(os.tmpdir(), 'udrbd-nbd-'));
     const socket = path.join(folder.path, 'socket');
     const options = [
@@ -82,7 +91,12 @@ export class ServedImage {
       '--allocation-depth',
       ...(access === 'read' ? ['--read-only'] : ['--discard=unmap', '--cache=unsafe']),
     ];
-    const child = startProgram(['qemu-nbd', ...options, '-k', socket, path.resolve(file)], {
+    const filename = path.resolve(file);
+    const name =
+      access === 'write-alone'
+        ? `json:${JSON.stringify({ backing: null, file: { driver: 'file', filename } })}`
+        : filename;
+    const child = startProgram(['qemu-nbd', ...options, '-k', socket, name], {
       stdio: ['ignore', 'ignore', 'pipe'],
     });
     const ended = failureOf(child, 'qemu-nbd').then(async (text) =>

@@ -3,10 +3,12 @@ import { SetupError } from '../../command/setup-error';
 import { Checksum } from '../checksum';
 import { type NbdPipeline } from '../nbd-pipeline';
 import { NoVerdict } from '../no-verdict';
-import { piecesOf, Window } from '../pieces';
+import { PIECE, piecesOf, Window } from '../pieces';
 import { Progress } from '../../command/progress';
 import { readRanges } from '../read-ranges';
 import { DEPTH_CONTEXT, ServedImage } from './qcow2';
+import { type BlockSums } from './block-sums';
+import { Layer } from './layers';
 
 async function reading<Result>(
   file: string,
@@ -17,22 +19,34 @@ async function reading<Result>(
   return work(served.image).finally(() => served.close());
 }
 
-/** Gives `take` the data from `start` to `end`, without the holes. Resolves with the size of the image. */
+/** Gives `take` the data, without the holes. Resolves with the size of the image. */
 export const readData = (
   file: string,
   take: (offset: number, bytes: Uint8Array) => unknown,
-  start = 0,
-  end = Infinity,
 ): Promise<number> =>
   reading(file, undefined, async (image) => {
-    await readRanges(image, file, take, [{ offset: start, length: Math.min(end, image.size) - start }]);
+    await readRanges(image, file, take, [{ offset: 0, length: image.size }]);
     return image.size;
   });
 
-export async function readChecksum(file: string, start?: number, end?: number) {
+export async function readChecksum(file: string) {
   const checksum = new Checksum();
-  const size = await readData(file, (offset, bytes) => checksum.add(offset, bytes), start, end);
+  const size = await readData(file, (offset, bytes) => checksum.add(offset, bytes));
   return { size, checksum: checksum.text };
+}
+
+/** The file has `bytes` bytes of the image itself, and they have the `sums`. Reads no other file. */
+export function hasOwnData(file: string, size: number, bytes: number, sums: BlockSums): boolean {
+  using layer = new Layer(file);
+  const [runs, checksum, memory] = [[...layer.runs(0, size)], new Checksum(), new Uint8Array(PIECE)];
+  for (const run of runs.filter(({ isHole }) => !isHole))
+    for (const { offset, length } of piecesOf(run))
+      checksum.add(offset, layer.read(run.at + offset - run.offset, memory.subarray(0, length)));
+  return (
+    layer.size === size &&
+    runs.reduce((sum, { length }) => sum + length, 0) === bytes &&
+    checksum.text === sums.checksumLeftBy(runs, sums.checksum.text)
+  );
 }
 
 /**

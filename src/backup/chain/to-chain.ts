@@ -8,14 +8,14 @@ import { errorText } from '../../program/system-error';
 import { say } from '../../program/write-line';
 import { SetupError } from '../../command/setup-error';
 import { roughSize } from '../../diagnosis/quantities';
-import { type Description, type VolumeDescription } from '../description';
+import { type Description, isSound as wasSound, type VolumeDescription } from '../description';
 import { type Destination } from '../destination';
 import { type SpaceWatch, spaceWatch } from '../disk-reserve';
 import { type Moment, newCheckpoint, type Wishes } from '../moment';
 import { NoVerdict } from '../no-verdict';
 import { readImage } from '../read-image';
 import { FlushedFile, forgetCached, notStored, syncFolder } from '../stable-files';
-import { requireMountedStorage } from '../storage';
+import { requireMountedStorage } from '../../command/storage';
 import { type Subject } from '../../command/subject';
 import { checkBasis } from './basis';
 import { BlockSums } from './block-sums';
@@ -24,11 +24,14 @@ import { checkChain } from './check-chain';
 import { checkTimesOf, isCheckDue, noteChecked } from './check-times';
 import { keepPoints } from './keep';
 import { adoptOwnChain, isStartedByHand, linkOwnName, requireOurTurn } from './nightly';
-import { createImage, requireQemu, ServedImage } from './qcow2';
+import { createImage, hasSmallClusters, requireQemu, ServedImage } from './qcow2';
 import { QcowSink } from './qcow-sink';
-import { problemOf, readChecksum, readLayers } from './read-points';
+import { hasOwnData, problemOf, readChecksum, readLayers } from './read-points';
 import { rememberChain, requireKnownChain } from './whereabouts';
 import { WriterLock } from './writer-lock';
+import { isChainOf, moveAside } from './owner';
+import { ofAnotherResource } from '../owner';
+import { Layers } from './layers';
 
 /** A stored image that the next one can be based on. */
 interface Stored {
@@ -57,7 +60,10 @@ export class ToChain implements Destination {
   private readonly checkpoint = newCheckpoint();
   private readonly bases = new Map<number, Basis>();
   private readonly sums = new Map<number, BlockSums>();
+  /** Bytes, by volume. */
+  private readonly changed = new Map<number, number>();
   private last: Description | undefined;
+  private isOwn = false;
   private point = '';
   private description: Description | undefined;
   private served: ServedImage | undefined;
@@ -74,6 +80,11 @@ export class ToChain implements Destination {
     requireMountedStorage(name);
     if (options.newChain !== true) requireKnownChain(subject, this.chain);
     if (options.nightly === true) adoptOwnChain(name, subject);
+    const isAnothers =
+      options.newChain === true && fs.existsSync(name) && !isChainOf(subject.resource, this.chain);
+    // One of another name is refused below: that resource may still use it.
+    if (isAnothers && this.chain.describe(this.chain.latest()).resource === subject.resource.name)
+      moveAside(this.chain);
     this.lock = new WriterLock(subject, name);
     if (options.nightly === true) linkOwnName(name, subject);
   }
@@ -85,8 +96,12 @@ export class ToChain implements Destination {
       () => (this.last = point === undefined ? undefined : chain.describe(point)),
     );
     this.refuseOtherSubject();
+    this.isOwn = isChainOf(subject.resource, chain);
+    // The node that took the last backup has another proof, in `read`.
+    if (!this.isOwn && this.last?.host !== subject.host) throw ofAnotherResource(subject, this.name);
     rememberChain(subject, chain);
-    if (this.options.nightly === true && !isStartedByHand()) requireOurTurn(subject, this.last);
+    if (this.options.nightly === true && !isStartedByHand())
+      requireOurTurn(subject, this.last && { ...this.last, isSound: wasSound(this.last) });
     for (const warning of chain.warnings()) say(2, `Warning: ${warning}`);
     if (isCheckDue(chain)) await this.checkOlderPoints();
     const since: Record<number, string> = {};
@@ -167,6 +182,9 @@ export class ToChain implements Destination {
   }
 
   async read(moment: Moment): Promise<void> {
+    // Only the very disk that the last backup was taken of knows its checkpoint.
+    if (!this.isOwn && moment.images.every(({ since }) => since === undefined))
+      throw ofAnotherResource(this.subject, this.name);
     const description = await moment.describe();
     this.lookAtSpace = await spaceWatch(this.subject, this.name, this.name);
     this.point = this.chain.nextPoint(description.time);
@@ -189,13 +207,18 @@ export class ToChain implements Destination {
       new FlushedFile(await fs.promises.open(file, 'r+'), this.lookAtSpace),
     ];
     if (basis === undefined) sums.clear();
-    const served = (this.served = await ServedImage.open(file, 'write'));
-    const sink = new QcowSink(served.image, flushed, sums, basis === undefined);
+    const served = (this.served = await ServedImage.open(
+      file,
+      basis && hasSmallClusters(image.size) ? 'write-alone' : 'write',
+    ));
+    using before = basis && new Layers(basis.file);
+    const sink = new QcowSink(served.image, flushed, sums, before);
     const read = await readImage(this.subject, moment, image, sink, basis && image.since);
     await served.image.flush();
     await served.close();
     await flushed.close();
     sums.save();
+    this.changed.set(image.volume, sink.changed);
     if (basis !== undefined)
       say(
         2,
@@ -215,11 +238,15 @@ export class ToChain implements Destination {
     const basis = typeof found === 'object' ? found : undefined;
     forgetCached(file);
     const problem = await problemOf(async () => {
+      if (fs.statSync(file).size !== link?.fileBytes) throw notStored(this.name);
+      if (basis !== undefined && hasSmallClusters(size)) {
+        if (hasOwnData(file, size, this.changed.get(volume) ?? 0, this.sumsOf(volume))) return;
+        throw notStored(this.name);
+      }
       const read = await (basis
         ? readLayers([file, basis.file], basis.described.checksum)
         : readChecksum(file));
-      if (read.size !== size || read.checksum !== checksum || fs.statSync(file).size !== link?.fileBytes)
-        throw notStored(this.name);
+      if (read.size !== size || read.checksum !== checksum) throw notStored(this.name);
     });
     if (problem !== undefined) throw notStored(this.name);
     return basis ? (checkTimesOf(this.chain).get(basis.point) ?? 0) : Date.now();

@@ -31,6 +31,8 @@ export class Input {
     private readonly fd: number,
     /** Bytes; undefined for a stream, which can only be read forwards. */
     readonly size: number | undefined,
+    /** Of the program that writes the stream. */
+    private readonly failure?: Promise<string | undefined>,
     readonly head = Buffer.alloc(0),
   ) {}
 
@@ -44,10 +46,20 @@ export class Input {
     } catch (error) {
       throw new SetupError(`cannot read ${file}: ${errorText(error)}`);
     }
+    return Input.withHead(bare);
+  }
+
+  /** `failure`: why the program that writes to `fd` has failed, once it has ended. */
+  static ofStream(name: string, fd: number, failure: Promise<string | undefined>): Promise<Input> {
+    return Input.withHead(new Input(name, fd, undefined, failure));
+  }
+
+  private static async withHead(bare: Input): Promise<Input> {
     const input = new Input(
       bare.name,
       bare.fd,
       bare.size,
+      bare.failure,
       Buffer.from(await bare.read(0, new Uint8Array(PIECE))),
     );
     input.position = bare.position;
@@ -75,6 +87,8 @@ export class Input {
         const { bytesRead } = await read(this.fd, into, 0, into.length, at);
         this.position += bytesRead;
         this.isWaiting = false;
+        const problem = bytesRead === 0 && into.length > 0 ? await this.failure : undefined;
+        if (problem !== undefined) throw new Error(problem);
         return bytesRead;
       } catch (error) {
         if (errorCode(error) !== 'EAGAIN')

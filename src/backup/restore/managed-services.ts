@@ -5,6 +5,7 @@ import { say } from '../../program/write-line';
 import { ask, run } from '../../command/programs';
 import { SetupError } from '../../command/setup-error';
 import { type Subject } from '../../command/subject';
+import { whyBanned } from '../../diagnosis/cib';
 
 /** Milliseconds. */
 const PATIENCE = 300_000;
@@ -20,7 +21,8 @@ export class ManagedServices {
   private readonly clone: string;
   /** Not after an interrupted restore, for one. */
   readonly wereRunning: boolean;
-  private isMoved = false;
+  /** The node that the clone was moved to. */
+  private movedTo: string | undefined;
 
   constructor(private readonly subject: Subject) {
     const { name } = subject.resource;
@@ -60,17 +62,21 @@ export class ManagedServices {
 
   /** Afterwards this node is Primary. */
   async stop(): Promise<void> {
+    const node = ask('crm_node', '--name') ?? this.subject.host;
+    const ban = whyBanned(ask('cibadmin', '--query', '--scope=constraints') ?? '', this.clone, node);
+    if (ban !== undefined && !(await this.isPrimary())) throw new SetupError(ban);
     this.setTarget('Stopped');
     if (await this.isPrimary()) return;
-    const node = ask('crm_node', '--name') ?? this.subject.host;
-    this.isMoved = true;
+    this.movedTo = node;
     run('crm_resource', '--move', '--promoted', '--resource', this.clone, '--node', node);
     await becomes(`Pacemaker has not promoted ${node}`, () => this.isPrimary());
   }
   /** Whatever happens: the constraint of the move would prevent a fail-over. */
   release(): void {
-    if (this.isMoved) run('crm_resource', '--clear', '--resource', this.clone);
-    this.isMoved = false;
+    // Without a node, it would also clear the administrator's bans on all others.
+    if (this.movedTo !== undefined)
+      run('crm_resource', '--clear', '--resource', this.clone, '--node', this.movedTo);
+    this.movedTo = undefined;
   }
   start(): void {
     this.setTarget('Started');

@@ -10,7 +10,7 @@ import { say } from '../../program/write-line';
 import { confirmPlan, type PlanOptions } from '../../command/confirm-plan';
 import { SetupError } from '../../command/setup-error';
 import { checkChain } from '../chain/check-chain';
-import { originOf } from '../description';
+import { type Description, originOf } from '../description';
 import { sayingIfInterrupted } from '../interruption';
 import { usersText } from '../mounts';
 import { NoVerdict } from '../no-verdict';
@@ -22,12 +22,18 @@ import { ManagedServices } from './managed-services';
 import { VolumeRestore } from './restore-volume';
 import { openBackup, type StoredBackup, type StoredImage } from './stored-backup';
 import { WaitNotice } from './wait-notice';
+import { noteHeir } from '../chain/owner';
+import { repositoryIn } from '../../command/restic';
+import { errorText } from '../../program/system-error';
+import { ResticSource } from '../restic/from-restic';
 
 interface RestoreOptions extends PlanOptions {
   readonly unchecked?: boolean;
   readonly withoutChecksum?: boolean;
   readonly whole?: boolean;
   readonly stopServices?: boolean;
+  /** The volume has nothing to lose. */
+  readonly isNew?: boolean;
 }
 
 /** Milliseconds: the daemon notices an unmount a little later. */
@@ -220,9 +226,26 @@ interface Order {
   readonly given: string;
   readonly subject: Subject;
   readonly backup: StoredBackup;
+  readonly snapshot?: ResticSource | undefined;
 }
 
-async function overwrite({ name, given, subject, backup }: Order, options: RestoreOptions): Promise<void> {
+/** A resource that was created anew may continue the backups that it was restored from. */
+async function letContinue({ subject, backup, snapshot }: Order): Promise<void> {
+  const [resource] = await subject.control.dump(subject.resource.name);
+  if (resource === undefined || backup.description?.resource !== resource.name) return;
+  try {
+    if (backup.chain !== undefined) noteHeir(resource, backup.chain);
+    await snapshot?.noteHeir(resource);
+  } catch (error) {
+    say(
+      1,
+      `Warning: the next backup of ${resource.name} to that place will need --new-chain: ${errorText(error)}.`,
+    );
+  }
+}
+
+async function overwrite(order: Order, options: RestoreOptions): Promise<void> {
+  const { name, given, subject, backup } = order;
   await mustBeFree(subject);
   const [notice, checks] = [new WaitNotice(subject, backup.stream), new Checks(options.unchecked === true)];
   const volumes = pair(subject, name, given, backup).map(
@@ -253,6 +276,7 @@ async function overwrite({ name, given, subject, backup }: Order, options: Resto
       ? new Unfinished(`the restore FAILED: ${error.message}. ${left}`)
       : error;
   });
+  await letContinue(order);
   await report(name, subject, volumes, checks);
 }
 
@@ -320,9 +344,41 @@ async function restore(name: string, given: string, options: RestoreOptions): Pr
   const isManaged = options.stopServices === true;
   // Before a stream is waited for.
   if (!isManaged) await mustBeFree(subject);
-  const order = { name, given, subject, backup: await openBackup(given, options.unchecked) };
+  const snapshot = await snapshotAt(given, subject.resource.name);
+  // A stream shows its damage only at its end. A dry run reads it in any case.
+  if (snapshot !== undefined && ![options.dryRun, options.unchecked, options.isNew].includes(true)) {
+    using trial = await snapshot.open();
+    await checkImages(
+      trial,
+      trial.images.map((image) => ({ image })),
+    );
+  }
+  using dump = await snapshot?.open();
+  const order = {
+    name,
+    given,
+    subject,
+    snapshot,
+    backup: dump ?? (await openBackup(given, options.unchecked)),
+  };
   await (isManaged ? overwriteUnderManager(order, options) : overwrite(order, options));
 }
+
+async function snapshotAt(given: string, resource: string): Promise<ResticSource | undefined> {
+  const repository = repositoryIn(given);
+  return repository === undefined ? undefined : ResticSource.find(repository, resource);
+}
+
+export async function describeBackup(resource: string, given: string): Promise<Description> {
+  using dump = await (await snapshotAt(given, resource))?.open();
+  const { description } = dump ?? (await openBackup(given));
+  if (description === undefined)
+    throw new SetupError(`${given} has no .json file, which would have the configuration`);
+  return description;
+}
+
+export const restoreIntoNew = (name: string, given: string): Promise<void> =>
+  restore(name, given, { yes: true, isNew: true });
 
 export const restoreCommand = (): Command =>
   new Command('restore')
@@ -330,7 +386,7 @@ export const restoreCommand = (): Command =>
     .argument('<resource>', 'all of its volumes, or RESOURCE/VOLUME')
     .argument(
       '<image>',
-      'a raw image, an archive, the folder of a backup, a chain or one of its points, or - for standard input',
+      'a raw image, an archive, the folder of a backup, a chain or one of its points, restic:REPOSITORY[#SNAPSHOT], or - for standard input',
     )
     .option('--dry-run', 'only check the image and show what would be overwritten')
     .option('--yes', 'do not ask')

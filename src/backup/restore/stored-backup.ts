@@ -134,7 +134,7 @@ export function openPoint(chain: Chain, point: string, only?: number): StoredBac
   return { images, description, chain };
 }
 
-async function openArchive(input: Input): Promise<StoredBackup> {
+export async function openArchive(input: Input): Promise<StoredBackup> {
   const broken = (): SetupError =>
     new SetupError(`${input.name} is cut off or damaged: it is not a whole archive`);
   const sizeAt = async (offset: number, name: string): Promise<number> => {

@@ -13,7 +13,7 @@ import { sizeText } from '../join-notes';
 import { clusterOfText, installedFile, type ParsedFile, setUpAnew } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
 import { fileBytes } from '../log-size';
-import { refuseSizeOption } from '../size-option';
+import { refuseSizeOption } from '../harmful-options';
 
 function refuse(why: string): never {
   throw new SetupError(why);
@@ -45,7 +45,8 @@ function sameEndpoint({ cluster, resource }: ParsedFile): ClusterNode[] {
 /** What is wrong whatever the nodes have. */
 export function checkFile(file: ParsedFile, shown: string): void {
   const [pairs, hosts] = [unconnected(file), file.cluster.nodes.map(({ name }) => name)];
-  if (hosts.length < 2)
+  // `init --remove` may have left only one.
+  if (hosts.length < 2 && file.cluster.removed.length === 0)
     refuse(
       `${shown} has only one node, and nothing was changed. Undo the edit; to give up replication, run: udrbd remove ${file.cluster.name}`,
     );

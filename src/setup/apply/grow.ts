@@ -16,6 +16,7 @@ import { isToReserve } from '../sparse-files';
 import { roughSize } from '../../diagnosis/quantities';
 import { type MountedFileSystem } from './node-messages';
 import { zeroRange } from './zero-range';
+import { claim } from '../claim/claim';
 
 type CommandLine = readonly [program: string, ...words: string[]];
 
@@ -72,6 +73,7 @@ export async function growDisk({ cluster, me: { disk = '' } }: Joining, wanted: 
   const deviceBytes = async (): Promise<number> => (await resourceState(name))?.bytes ?? 0;
   const present = await deviceBytes();
   if (present === 0) throw new SetupError(`${name} is not up`);
+  claim(name, { disk, isAttached: true });
   const status = fs.statSync(disk);
   if (await growsReserved(cluster, disk)) reserve(disk, status.size, size);
   else if (status.isFile() && status.size < size) run('truncate', '-s', sizeText(size), disk);

@@ -8,6 +8,7 @@ import { checkSafe, readIfThere } from '../join/put-file';
 import { installedFile, loadFile, mainConfigFile, readCluster, thisNodeName } from '../read-cluster';
 import { stableName } from '../stable-names';
 import { type Look } from './node-messages';
+import { takenNumbers } from '../init/free-numbers';
 
 const ownDisk = ({ nodes }: Cluster): string | undefined =>
   nodes.find(({ name }) => sameHost(name, thisNodeName()))?.disk;
@@ -20,10 +21,12 @@ export function look(cluster: Cluster): Look {
   const corosync = isOwn ? readIfThere(COROSYNC)?.toString() : undefined;
   const installed = fs.existsSync(file) ? readCluster(file) : undefined;
   const disk = ownDisk(cluster);
+  const { resources } = loadFile(mainConfigFile()).config;
   return {
     installed: installed?.text,
     stableDisk: installed !== undefined && ownDisk(installed.cluster) === disk ? undefined : stableName(disk),
-    resources: loadFile(mainConfigFile()).config.resources.map(({ name }) => name),
+    resources: resources.map(({ name }) => name),
+    taken: takenNumbers(resources.filter(({ name }) => name !== cluster.name)),
     authority: tls && readIfThere(tls.authority)?.toString(),
     certificate: tls && readIfThere(tls.key) && readIfThere(tls.certificate)?.toString(),
     corosync: corosync && withAddresses(corosync, forCorosync(cluster, corosync)),

@@ -68,6 +68,7 @@ async function carryOut(request: NodeRequest, step: Step): Promise<Found | void>
     corosync,
     hasCluster,
     hasSource: request.hasSource,
+    taken: request.taken,
     file: `${cluster.name}.res`,
     companions: (suffix: string) => companions[suffix],
   };

@@ -2,6 +2,7 @@
 import { type QuorumSetting } from '../../contract/quorum';
 import { type Hold } from '../../diagnosis/cib';
 import { type Change } from '../../command/confirm-plan';
+import { type TakenNumbers } from '../init/free-numbers';
 
 /** Changes when a release cannot work with the messages of another. */
 export const FORMAT = 2;
@@ -55,6 +56,7 @@ export interface Request {
   readonly mayDestroy?: boolean;
   /** As in join/joining.ts. */
   readonly corosync?: string | undefined;
+  readonly taken?: readonly TakenNumbers[];
   readonly hasCluster?: boolean;
   readonly hasSource?: boolean;
 }
@@ -68,6 +70,8 @@ export interface NodeRequest extends Request {
 export interface Look {
   /** The names of all that are configured there. */
   readonly resources: readonly string[];
+  /** By the other resources. */
+  readonly taken?: TakenNumbers;
   /** Its file of the resource with this name. */
   readonly installed?: string | undefined;
   /** A better name for its disk, if that is new to the resource (stable-names.ts). */
@@ -90,6 +94,10 @@ export interface Survey {
   readonly isUpToDate?: boolean;
   /** Its disk has a current UUID of this resource, attached or not. */
   readonly hasData?: boolean;
+  /** Its disk is missing or blank, although the node remembers having had one. */
+  readonly hasLostDisk?: boolean;
+  /** Bytes: the sectors of a disk that is to get the data, and the largest that the data on a disk can be used with. */
+  readonly sectors?: { readonly ofNewDisk?: number; readonly largestUsable?: number };
   /** Its disk is about to be declared the source of the first sync. */
   readonly becomesSource?: boolean;
   /** `--data-on` names it. */

@@ -91,6 +91,28 @@ function checkData({ cluster, members, leavers }: Situation): void {
       );
 }
 
+function checkLostDisks(situation: Situation): void {
+  const { cluster, members } = situation;
+  const lost = members.filter(({ hasLostDisk }) => hasLostDisk);
+  if (lost.length === 0 || !isNewResource(situation)) return;
+  const disks = cluster.nodes.flatMap(({ name, disk }) =>
+    names(lost).includes(name) ? `${disk} on ${name}` : [],
+  );
+  refuse(
+    `${cluster.name} has been set up before, and no node has its data now. Missing or blank: ${listed(disks)}. If their storage is not mounted, mount it. If the data are lost for good, run 'udrbd remove ${cluster.name}', and apply a copy of its file to begin with an empty volume.`,
+  );
+}
+
+/** A node's device has at least the sectors of its disk, and XFS or a partition table cannot be used on larger ones. */
+function checkSectors({ cluster, members }: Situation): void {
+  const usable = Math.min(...members.flatMap(({ sectors }) => sectors?.largestUsable ?? []));
+  for (const { name, sectors: { ofNewDisk = 0 } = {} } of members)
+    if (ofNewDisk > usable)
+      refuse(
+        `the new disk of ${name} has sectors of ${ofNewDisk} bytes, and the data of ${cluster.name} need ${usable}, so they could not be used there after a fail-over. Give ${name} a disk with sectors of ${usable} bytes, or a file on a file system on that disk.`,
+      );
+}
+
 /** A machine that has got another name runs the resource under that one. */
 function checkNames({ cluster, members }: Situation): void {
   for (const { from, to } of members.flatMap(({ renamed = [] }) => renamed))
@@ -247,7 +269,8 @@ function setUpSteps({ members, leavers }: Situation, leader: Node): PlannedStep[
   return [
     ...each([...leavers, ...members.filter(({ isMoved }) => isMoved)], 'leave'),
     ...early.flatMap(oneAtATime),
-    ...each(late, 'set-up'),
+    // A disk is overwritten only when those with data are attached: their lock shows if two nodes name one file on a share.
+    ...each(late, 'set-up').toSorted((a, b) => Number(a.mayDestroy ?? false) - Number(b.mayDestroy ?? false)),
     ...syncSteps(ordered, leader),
     ...each(leavers, 'remove'),
   ];
@@ -408,6 +431,8 @@ export function planApply(cluster: Cluster, surveys: ReadonlyMap<string, Survey>
     return whileHeld(situation, leader, [...ofNodes, ...grown.lines]);
   for (const check of [
     checkData,
+    checkLostDisks,
+    checkSectors,
     checkNames,
     checkMembership,
     checkMount,

@@ -73,7 +73,8 @@ export function requestFor(subject: Subject, node: string, step: NodeStep, autho
     ...subject.companions.of(node),
     ...(authority !== undefined && { [AUTHORITY]: authority }),
   };
-  return { node, step, text, companions, dataOn, corosync: corosyncOf(subject) };
+  const taken = [...subject.looks.values()].flatMap((look) => look.taken ?? []);
+  return { node, step, text, companions, dataOn, taken, corosync: corosyncOf(subject) };
 }
 
 /** The files of `init` on this node whose resources a node has lost along with this one: it was reinstalled. */

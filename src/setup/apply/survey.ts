@@ -21,12 +21,15 @@ import { checkRoom } from '../join/reserve-space';
 import { connectedPeers } from '../join/resource-state';
 import { planSetUp, type SetUp } from '../join/set-up';
 import { fileBytes } from '../log-size';
-import { mainConfigFile } from '../read-cluster';
+import { clusterOfText, diskOptionValues, mainConfigFile } from '../read-cluster';
 import { sparseWarning } from '../sparse-files';
 import { checkEdits } from './check-edits';
 import { growsReserved, mountedFileSystem } from './grow';
 import { type Survey } from './node-messages';
 import { type Change } from '../../command/confirm-plan';
+import { parseSize } from '../../lab/size-text';
+import { agreedSectorSize } from '../../metadata/sector-size';
+import { largestSectorOn, sectorSizeOf } from '../join/disk-contents';
 
 function diskChanges({ cluster, me }: Joining, { steps, contents }: DiskPlan): Change[] {
   const { disk } = me;
@@ -115,6 +118,28 @@ function renamedPeers({ cluster }: Joining, { installation, state }: SetUp): Non
   });
 }
 
+function sectorsOf(
+  { cluster, me, text }: Joining,
+  { disk, state }: SetUp,
+  hasData: boolean,
+): NonNullable<Survey['sectors']> {
+  if (me.disk === undefined) return {};
+  const isSource = disk.steps.includes('declare-good');
+  const isNew = disk.steps.includes('create-md');
+  const ofNewDisk = isNew && !isSource ? { ofNewDisk: sectorSizeOf(me.disk) } : {};
+  if (!hasData && (!isSource || disk.steps.includes('stamp-empty'))) return ofNewDisk;
+  const present = state?.isAttached === true ? state.backingDevice : me.disk;
+  const largestUsable = Math.max(
+    largestSectorOn(present) ?? 0,
+    sectorSizeOf(present),
+    agreedSectorSize(isNew ? 0 : (disk.contents?.metaData[0]?.record.flags ?? 0)),
+    ...diskOptionValues(clusterOfText(text, cluster.name), 'block-size').map(
+      (value) => parseSize(value) ?? 0,
+    ),
+  );
+  return { ...ofNewDisk, largestUsable };
+}
+
 export async function survey(joining: Joining): Promise<Survey> {
   const { cluster, me } = joining;
   const setUp = await planSetUp(joining, checkEdits);
@@ -146,6 +171,8 @@ export async function survey(joining: Joining): Promise<Survey> {
     ],
     isUpToDate: state?.disk === DiskState.UpToDate,
     hasData,
+    hasLostDisk: setUp.hasLostDisk,
+    sectors: sectorsOf(joining, setUp, hasData),
     becomesSource: disk.steps.includes('declare-good'),
     isToKeep: joining.dataOn === me,
     isMoved,

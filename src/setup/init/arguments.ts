@@ -7,6 +7,7 @@ import { kindOfTarget } from '../../status/notify/targets';
 import { type Filesystem, type Manager, type Timeouts } from '../cluster';
 import { isFloatingAddress, PLAIN_FOLDER } from '../join-notes';
 import { SetupError } from '../../command/setup-error';
+import { isPlainRepository, repositoryIn, settingsFile } from '../../command/restic';
 
 export interface InitArguments {
   readonly name?: string | undefined;
@@ -88,8 +89,16 @@ export function diskSize(text: string): number {
 
 export const mountPoint = (text: string): string => plainFolder(text, 'mount on');
 
+export function backupPlace(text: string): string {
+  if (repositoryIn(text) === undefined) return plainFolder(text, 'back up to');
+  if (isPlainRepository(text)) return text;
+  throw new SetupError(
+    `--backup: write the repository as restic does, without a password, in letters, digits and _ . / : @ + -, such as restic:s3:https://s3.example.com/bucket. Passwords go into ${settingsFile()}`,
+  );
+}
+
 /** `use`: for the message. */
-export function plainFolder(text: string, use: string): string {
+function plainFolder(text: string, use: string): string {
   const folder = path.normalize(text).replace(/\/$/, '');
   if (PLAIN_FOLDER.test(folder)) return folder;
   throw new SetupError(

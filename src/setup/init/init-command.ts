@@ -10,6 +10,7 @@ import { parseSize } from '../../lab/size-text';
 import {
   besides,
   type Cluster,
+  diskfulNodes,
   endpoint,
   FILESYSTEMS,
   listed,
@@ -35,7 +36,7 @@ import {
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
-import { refuseSizeOption } from '../size-option';
+import { refuseSizeOption, refuseTwoPrimaries } from '../harmful-options';
 import { lackOfRoom, sparseWarning } from '../sparse-files';
 import { stableName } from '../stable-names';
 import { type InitArguments } from './arguments';
@@ -121,7 +122,10 @@ function writeNew(files: ReadonlyMap<string, string>): void {
 function tellNextSteps(cluster: Cluster, output: string, files: readonly string[]): void {
   const [first] = cluster.nodes;
   say(1, `Wrote ${listed(files)}: /dev/drbd${first?.minor}, TCP port ${first?.port}.`);
-  if (cluster.nodes.length < 3) say(1, `\n${TWO_NODES.join('\n')}\nAdd it with --tiebreaker HOST=ADDRESS.`);
+  if (diskfulNodes(cluster).length === 1)
+    say(1, '\nWarning: only one disk is left. Add another with --node HOST=ADDRESS.');
+  else if (cluster.nodes.length < 3)
+    say(1, `\n${TWO_NODES.join('\n')}\nAdd it with --tiebreaker HOST=ADDRESS.`);
   if (cluster.manager === 'pacemaker') say(1, 'Corosync uses UDP port 5405.');
   if (cluster.tls !== undefined)
     say(1, `Keep ${besides(output, AUTHORITY_KEY)} here: only adding a node needs it.`);
@@ -171,6 +175,7 @@ function textOf(cluster: Cluster, given: InitArguments, former: ClusterFile | un
   text = sealed(text, cluster, former);
   const found = clusterOfText(text, `the new file of ${cluster.name}`);
   refuseSizeOption(found, former && clusterOfText(former.text, cluster.name));
+  refuseTwoPrimaries(cluster, [found.resource]);
   const outline = ({ nodes, tls, secret }: Cluster): string =>
     JSON.stringify([
       nodes.map((node) => [node.name, node.id, endpoint(node), node.disk]).sort(),
@@ -241,7 +246,7 @@ async function init(typed: InitArguments): Promise<void> {
   tellNextSteps(cluster, output, [...files.keys()]);
 }
 
-const repeated = (flags: string, description: string): Option =>
+export const repeated = (flags: string, description: string): Option =>
   new Option(flags, description).argParser((value, values: readonly string[] = []) => [...values, value]);
 
 export function initCommand(): Command {
@@ -293,8 +298,8 @@ export function initCommand(): Command {
     .option('--scrub', "turn on a systemd timer that runs 'udrbd scrub' every 30 days (the default)")
     .option('--no-scrub', 'turn it off')
     .option(
-      '--backup <folder>',
-      'turn on a systemd timer for an incremental backup each night, into FOLDER/RESOURCE',
+      '--backup <place>',
+      'turn on a systemd timer for a backup each night: into a folder, or encrypted into restic:REPOSITORY',
     )
     .option('--no-backup', 'with --from: turn it off')
     .option(

@@ -8,6 +8,7 @@ import { deviceStamp } from '../join/stamps';
 import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
 import {
+  backupPlace,
   diskSize,
   floatingAddress,
   hostAndAddress,
@@ -15,11 +16,11 @@ import {
   type InitArguments,
   mountPoint,
   notifyTarget,
-  plainFolder,
   resourceName,
   serviceUnit,
 } from './arguments';
 import { wholeNumber } from '../../command/whole-number';
+import { repositoryIn } from '../../command/restic';
 
 const MAX_NODE_ID = 31;
 
@@ -110,7 +111,8 @@ function checkUse({ nodes, manager, mount, filesystem = 'ext4', address, size = 
 function checkLayout(cluster: Cluster): void {
   const { nodes, manager, mount, services, size } = cluster;
   const diskful = diskfulNodes(cluster);
-  if (diskful.length < 2)
+  // What is left of a cluster may be a single disk.
+  if (diskful.length < (cluster.removed.length > 0 ? 1 : 2))
     refuse('replication takes at least two nodes with a disk: --node HOST=ADDRESS for each');
   if (diskful.length > MAX_PEERS + 1) refuse(`at most ${MAX_PEERS + 1} nodes can have a disk`);
   if (size !== undefined && diskful.every(({ disk = '' }) => disk.startsWith('/dev/')))
@@ -127,14 +129,17 @@ function checkLayout(cluster: Cluster): void {
     );
   const inside = diskful.find(({ disk = '' }) => mount !== undefined && `${disk}/`.startsWith(`${mount}/`));
   if (inside !== undefined) refuse(`the disk ${inside.disk} would be hidden by the mount on ${mount}`);
-  if (mount !== undefined && `${cluster.backup}/`.startsWith(`${mount}/`))
+  if (
+    mount !== undefined &&
+    `${repositoryIn(cluster.backup || '') ?? cluster.backup}/`.startsWith(`${mount}/`)
+  )
     refuse(
       `the backups in ${cluster.backup} would be on the resource itself: give --backup a folder outside ${mount}`,
     );
 }
 
 /** 60 characters; DRBD takes 63. */
-const newSecret = (): string => randomBytes(30).toString('hex');
+export const newSecret = (): string => randomBytes(30).toString('hex');
 
 const tlsFiles = (folder: string, name: string): TlsFiles => ({
   authority: path.join(folder, `${name}.ca.pem`),
@@ -176,10 +181,7 @@ function changed(
     manager: given.manager ?? before.manager,
     timeouts: given.timeouts ?? before.timeouts,
     scrub: given.scrub ?? before.scrub ?? true,
-    backup:
-      typeof given.backup === 'string'
-        ? plainFolder(given.backup, 'back up to')
-        : (given.backup ?? before.backup),
+    backup: typeof given.backup === 'string' ? backupPlace(given.backup) : (given.backup ?? before.backup),
   };
   checkNodes(cluster);
   checkLayout(cluster);

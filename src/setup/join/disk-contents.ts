@@ -1,6 +1,6 @@
 /** What is on a disk. Only reads. */
 import fs from 'node:fs';
-import { errorCode, errorText } from '../../program/system-error';
+import { errorText } from '../../program/system-error';
 import { dataExtent, HEAD_BYTES } from '../../metadata/data-extent';
 import { INDEX_INTERNAL, INDEX_V07_INTERNAL, superblockByte } from '../../metadata/layout';
 import { decodeRecord, type Format, isMagicOf, type MetaRecord } from '../../metadata/meta-record';
@@ -146,13 +146,16 @@ export function contentsOf(disk: string): DiskContents | undefined {
   return { isFile, bytes, metaData: metaDataOf(disk, bytes), kinds, dataEnd };
 }
 
-/** Mounted, or below a loop device, LVM or RAID. */
-export function isInUse(disk: string, { isFile }: DiskContents): boolean {
-  if (isFile) return Boolean(ask('losetup', '--associated', disk));
-  try {
-    fs.closeSync(fs.openSync(disk, fs.constants.O_RDONLY | fs.constants.O_EXCL));
-    return false;
-  } catch (error) {
-    return errorCode(error) === 'EBUSY';
-  }
-}
+const numberFrom = (said: string | undefined): number | undefined => Number(said) || undefined;
+
+/** Bytes. */
+export const sectorSizeOf = (disk: string): number =>
+  (fs.statSync(disk, { throwIfNoEntry: false })?.isBlockDevice() === true
+    ? numberFrom(ask('blockdev', '--getss', disk))
+    : undefined) ?? 512;
+
+/** The largest sectors on which the file system on the disk can be mounted, if it tells. */
+export const largestSectorOn = (disk: string): number | undefined =>
+  numberFrom(
+    ask('blkid', '--probe', '--usages=filesystem', '--match-tag=BLOCK_SIZE', '--output=value', disk),
+  );

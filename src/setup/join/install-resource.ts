@@ -21,10 +21,11 @@ import {
   thisNodeName,
 } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
-import { refuseSizeOption } from '../size-option';
+import { refuseSizeOption, refuseTwoPrimaries } from '../harmful-options';
 import { type Joining } from './joining';
 import { checkSafe, putFile, readIfThere, withCopies } from './put-file';
 import { isSameResource } from './stamps';
+import { adviceOnNumbers, takenNumbers } from '../init/free-numbers';
 
 export interface Installation {
   readonly target: string;
@@ -100,7 +101,7 @@ function refuseStaleFile(joining: Joining, target: string, installed: ClusterFil
 }
 
 /** The configuration of this node as it will be. */
-function withNewFile({ cluster, text }: Joining, target: string): Config {
+function withNewFile({ cluster, text, taken = [] }: Joining, target: string): Config {
   const main = toBytes(mainConfigFile());
   const name = toBytes(target);
   const hasMain = fs.existsSync(mainConfigFile()) && main !== name;
@@ -118,25 +119,8 @@ function withNewFile({ cluster, text }: Joining, target: string): Config {
   if (errors === undefined) return loaded.config;
   throw new SetupError(
     `${cluster.name} does not fit the configuration of this node:\n${errors}\n` +
-      "Run 'udrbd init' with another name, --minor or --port.",
+      adviceOnNumbers(cluster.name, [...taken, takenNumbers(loadFile(mainConfigFile()).config.resources)]),
   );
-}
-
-function refuseSharedDisk({ cluster, me }: Joining, config: Config): void {
-  if (me.disk === undefined) return;
-  const real = (disk: string): string => machineFiles.realPath(disk) ?? disk;
-  const mine = real(toBytes(me.disk));
-  const user = config.resources.find(
-    (resource) =>
-      resource.name !== cluster.name &&
-      resource.me?.volumes.some(({ disk, metaDisk }) =>
-        [disk, metaDisk].some((one) => one && real(one) === mine),
-      ),
-  );
-  if (user !== undefined)
-    throw new SetupError(
-      `${me.disk} is the disk of resource ${user.name}. Name another disk: udrbd init --from FILE --disk ${me.name}=DISK`,
-    );
 }
 
 /** Changes nothing. */
@@ -150,7 +134,7 @@ export function planInstallation(joining: Joining): Installation {
     refuseStaleFile(joining, target, installed);
     refuseSizeOption(clusterOfText(text, cluster.name), installed);
   }
-  refuseSharedDisk(joining, withNewFile(joining, target));
+  refuseTwoPrimaries(cluster, withNewFile(joining, target).resources);
   const { tls } = cluster;
   const certificates: readonly (readonly [suffix: string, place: string])[] =
     tls === undefined

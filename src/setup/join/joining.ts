@@ -9,6 +9,7 @@ import { besides, type Cluster, type ClusterNode, diskfulNodes, listed } from '.
 import { type ClusterFile, readCluster, thisNodeName } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
 import { readIfThere } from './put-file';
+import { type TakenNumbers } from '../init/free-numbers';
 
 interface Source extends ClusterFile {
   /** As given; `-` is standard input. */
@@ -21,6 +22,8 @@ interface Source extends ClusterFile {
   readonly hasCluster?: boolean | undefined;
   /** `apply` has seen a node that has the resource's data. */
   readonly hasSource?: boolean | undefined;
+  /** The minors and ports that `apply` has found in use on each node. */
+  readonly taken?: readonly TakenNumbers[] | undefined;
   /** By `join`: it is the administrator who sees to it that all nodes get the same edits. */
   readonly isByHand?: boolean;
 }

@@ -13,6 +13,7 @@ import { type Action, actionIf } from './action';
 import { ask, run } from '../../command/programs';
 import { SetupError } from '../../command/setup-error';
 import { putFile, readIfThere, removeFiles } from './put-file';
+import { claim } from '../claim/claim';
 
 /** What was done to the folder, for the first mkfs and for `udrbd remove`. */
 interface Protection {
@@ -79,6 +80,7 @@ function open(folder: string, mode: number): void {
 function protect(name: string, folder: string): void {
   const former = recordOf(name);
   const aside = hasFiles(folder) ? asideOf(name, folder) : undefined;
+  if (aside !== undefined) claim(name, { folder });
   const mode = former?.mode ?? modeOf(folder);
   putFile(
     recordFile(name),
@@ -120,6 +122,7 @@ export function mountPointActions(cluster: Cluster): Action[] {
   if (folder === undefined || process.geteuid?.() !== 0 || whyUnprotected(cluster) !== undefined)
     return release;
   const isFilled = hasFiles(folder);
+  if (isFilled) claim(name, { folder, services: cluster.services });
   const move = isFilled ? `move the files in ${folder} to ${asideOf(name, folder)}, and ` : '';
   const text = `${move}forbid writes to ${folder} while ${name} is not mounted there`;
   return [...release, ...actionIf(isFilled || !isClosed(folder), text, () => protect(name, folder))];

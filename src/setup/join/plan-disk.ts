@@ -1,8 +1,6 @@
 /** Decides what may be done to this node's disk. Data are overwritten only on the word of `--data-on`. */
 import { DiskState } from '../../contract/states';
 import { shellWord } from '../../program/shell';
-import { toBytes } from '../../language/characters';
-import { machineFiles } from '../../language/read-files';
 import {
   type ActivityLogGeometry,
   computeLayout,
@@ -16,12 +14,15 @@ import { fileBytes, logArguments, logGeometry } from '../log-size';
 import { setUpAnew } from '../read-cluster';
 import { SetupError } from '../../command/setup-error';
 import { isToReserve } from '../sparse-files';
-import { contentsOf, type DiskContents, isEmpty, isInUse, looksUnused } from './disk-contents';
+import { contentsOf, type DiskContents, isEmpty, looksUnused } from './disk-contents';
 import { type Joining } from './joining';
 import { ask } from '../../command/programs';
 import { checkRoom } from './reserve-space';
 import { type ResourceState } from './resource-state';
 import { deviceStamp } from './stamps';
+import { requireMountedStorage } from '../../command/storage';
+import { claim } from '../claim/claim';
+import { isSameFile } from '../claim/same-storage';
 
 export type DiskStep =
   | 'detach'
@@ -189,8 +190,6 @@ function planExisting(
   isInstalled: boolean,
 ): DiskStep[] {
   const isAttached = state?.isAttached === true;
-  if (!isAttached && isInUse(disk.path, disk))
-    throw new SetupError(`${disk.path} is in use: mounted, or below another device. Nothing was changed.`);
   // The disk has grown since it was last attached: attaching moves the meta-data to its new end.
   const metaDataAtFormerEnd = [
     'drbdmeta',
@@ -225,6 +224,7 @@ function planMissing({ cluster, me, dataOn }: Joining, disk: string): DiskStep[]
     throw new SetupError(
       `there is no ${disk} here: make it (truncate -s 10G), or give 'udrbd init' a --size`,
     );
+  requireMountedStorage(disk);
   return ['make-file', 'set-size', 'create-md', 'stamp-empty', 'stamp'];
 }
 
@@ -244,16 +244,11 @@ function withSpace({ cluster }: Joining, disk: string, steps: readonly DiskStep[
   return steps.toSpliced(steps.indexOf('create-md') + 1, 0, 'reserve');
 }
 
-export function isSameDisk(one: string, other: string): boolean {
-  const real = (name: string): string => machineFiles.realPath(toBytes(name)) ?? name;
-  return real(one) === real(other);
-}
-
 /** Changes nothing. `isInstalled`: the configuration of this node has the resource already, with this disk. */
 export function planDisk(joining: Joining, state: ResourceState | undefined, isInstalled: boolean): DiskPlan {
   const { disk } = joining.me;
   if (disk === undefined) return { steps: [], contents: undefined };
-  if (state?.isAttached === true && !isSameDisk(state.backingDevice, disk)) {
+  if (state?.isAttached === true && !isSameFile(state.backingDevice, disk)) {
     if (!state.peers.some((peer) => peer.disk === DiskState.UpToDate))
       throw new SetupError(
         `${disk} can take the place of ${state.backingDevice} only while a connected peer is UpToDate`,
@@ -265,6 +260,7 @@ export function planDisk(joining: Joining, state: ResourceState | undefined, isI
       );
     return { steps: ['detach', ...steps], contents };
   }
+  if (state?.isAttached !== true) claim(joining.cluster.name, { disk });
   const contents = contentsOf(disk);
   if (contents !== undefined)
     return {

@@ -3,12 +3,13 @@ import fs from 'node:fs';
 import { MAX_PEERS } from '../cluster';
 import { sizeText } from '../join-notes';
 import { fileBytes, logArguments } from '../log-size';
-import { type DiskContents } from './disk-contents';
+import { contentsOf, type DiskContents } from './disk-contents';
 import { type Joining } from './joining';
 import { type DiskPlan, type DiskStep } from './plan-disk';
 import { run } from '../../command/programs';
 import { reserve } from './reserve-space';
 import { deviceStamp, emptyStamp } from './stamps';
+import { claim } from '../claim/claim';
 
 const BLOCK = 4096;
 /** drbdmeta refuses swap whatever its size, and a physical volume that LVM does not list. */
@@ -19,14 +20,34 @@ function zero(disk: string, at: number, bytes: number): void {
   run('dd', 'if=/dev/zero', `of=${disk}`, ...blocks, 'conv=notrunc,fsync');
 }
 
-export function wipeMetaData(disk: string, { metaData }: DiskContents): void {
+function wipeMetaData(disk: string, { metaData }: DiskContents): void {
   for (const { superblockByte } of metaData) zero(disk, superblockByte, BLOCK);
 }
 
-export function wipeData(disk: string, { kinds, bytes }: DiskContents): void {
+function wipeData(disk: string, { kinds, bytes }: DiskContents): void {
   if (kinds.length > 0) run('wipefs', '--all', '--force', disk);
   zero(disk, 0, Math.min(1024 ** 2, bytes));
 }
+
+/** Deletes a file, and wipes the signatures of a block device. */
+export function eraseDisk(owner: string, disk: string): void {
+  claim(owner, { disk }, () => {
+    const contents = contentsOf(disk);
+    if (contents === undefined) return;
+    if (contents.isFile) return run('rm', disk);
+    wipeData(disk, contents);
+    wipeMetaData(disk, contents);
+  });
+}
+
+/** The other steps are those of drbdmeta and of the daemon, which lock the disk themselves. */
+const UNLOCKED_STEPS: readonly DiskStep[] = [
+  'make-file',
+  'wipe-meta-data',
+  'wipe-data',
+  'set-size',
+  'reserve',
+];
 
 export function prepareDisk({ cluster, me }: Joining, { steps, contents }: DiskPlan): void {
   const { name } = cluster;
@@ -54,5 +75,8 @@ export function prepareDisk({ cluster, me }: Joining, { steps, contents }: DiskP
       run('drbdadm', 'secondary', name);
     },
   };
-  for (const step of steps) actions[step]();
+  for (const step of steps) {
+    if (UNLOCKED_STEPS.includes(step)) claim(name, { disk }, actions[step]);
+    else actions[step]();
+  }
 }

@@ -16,6 +16,7 @@ import { hasNotifyUnits, notifyActions } from './notify-timer';
 import { planPacemaker, type Stage } from './pacemaker';
 import { ask, enableAndStart, isActive, isEnabled, isInstalled, run } from '../../command/programs';
 import { planReactor } from './reactor';
+import { repositoryIn } from '../../command/restic';
 
 /** Programs, and the Debian packages that have them. */
 const NEEDED: Readonly<Record<Manager, Readonly<Record<string, string>>>> = {
@@ -54,7 +55,9 @@ function checkNeeds(joining: Joining): void {
     ...(kindOfTarget(cluster.notify ?? '') === 'mail' && { sendmail: 'a mail server or msmtp-mta' }),
     ...(cluster.address !== undefined &&
       me.disk !== undefined && { '/usr/lib/ocf/resource.d/heartbeat/IPaddr2': 'resource-agents' }),
-    ...(typeof cluster.backup === 'string' && me.disk !== undefined && { 'qemu-nbd': 'qemu-utils' }),
+    ...(typeof cluster.backup === 'string' &&
+      me.disk !== undefined &&
+      (repositoryIn(cluster.backup) === undefined ? { 'qemu-nbd': 'qemu-utils' } : { restic: 'restic' })),
     ...(manager !== undefined && NEEDED[manager]),
   };
   const missing = Object.entries(programs).flatMap(([program, name]) => (isInstalled(program) ? [] : name));

@@ -11,10 +11,12 @@ import { changesCorosyncKey, hasCorosyncKey, holdOn, stopOwnCluster } from './pa
 import { type DiskPlan, planDisk } from './plan-disk';
 import { prepareDisk } from './prepare-disk';
 import { run } from '../../command/programs';
-import { provenEmpty } from './prove-empty';
+import { provenEmpty, remembersDisk, withoutEmptyStamp } from './prove-empty';
 import { writeMark } from './put-file';
 import { resourceState, type ResourceState } from './resource-state';
 import { missingUnitNotes, planServices } from './services';
+import { claim } from '../claim/claim';
+import { checkRepository } from './backup-timer';
 
 /** Next to the resource file while a set-up is under way: a Pacemaker that is stopped then was not stopped by hand. */
 export const UNFINISHED = '.set-up-begun';
@@ -23,6 +25,8 @@ export interface SetUp {
   readonly state: ResourceState | undefined;
   readonly installation: Installation;
   readonly disk: DiskPlan;
+  /** It is missing or blank, as when its storage is not mounted. Then it never counts as the empty disk of a new resource. */
+  readonly hasLostDisk: boolean;
   readonly services: readonly Action[];
   /** The file gives this node another address than it has had. */
   readonly isMoved: boolean;
@@ -60,10 +64,17 @@ export async function planSetUp(
   const isMoved = before !== undefined && before.address !== me.address;
   if (state === undefined || isMoved) await checkOwnAddress(joining);
   const disk = planDisk(joining, state, before !== undefined && before.disk === me.disk);
+  const hasLostDisk = before !== undefined && disk.steps.includes('stamp-empty') && remembersDisk(cluster);
+  const { mount: folder } = cluster;
+  // A mount hides what is in the folder, even where that is not moved aside.
+  if (folder !== undefined && me.disk !== undefined && folder !== installation.installed?.cluster.mount)
+    claim(cluster.name, { folder, services: cluster.services });
   const mark = besides(installation.target, UNFINISHED);
   const wasInterrupted = fs.existsSync(mark);
   const isStarting = before === undefined || isMoved || wasInterrupted;
   const services = planServices(joining, { isStarting, isMoved });
+  if (me.disk !== undefined && cluster.backup !== installation.installed?.cluster.backup)
+    await checkRepository(cluster);
   const hold = holdOn(joining, { isStarting, isUp: state !== undefined });
   const otherTls = peersWithOtherTls(joining, state);
   const changesKey = changesCorosyncKey(cluster, installation.installed?.cluster);
@@ -77,7 +88,11 @@ export async function planSetUp(
       throw new SetupError(
         "a new secret also replaces Corosync's key, and all nodes have to do that at once. Use 'udrbd apply' for this change.",
       );
-    const proven = provenEmpty(joining, disk, joining.hasSource === true || state?.hasGoodData === true);
+    const proven = provenEmpty(
+      joining,
+      hasLostDisk ? withoutEmptyStamp(disk) : disk,
+      joining.hasSource === true || state?.hasGoodData === true,
+    );
     writeMark(mark);
     // Corosync cannot change its address while it runs.
     if (isMoved) stopOwnCluster(cluster);
@@ -93,6 +108,7 @@ export async function planSetUp(
     state,
     installation,
     disk,
+    hasLostDisk,
     services,
     isMoved,
     wasInterrupted,

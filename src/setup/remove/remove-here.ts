@@ -13,7 +13,7 @@ import { type Change } from '../../command/confirm-plan';
 import { besides, type Cluster, type ClusterNode, listed } from '../cluster';
 import { isHandEdited } from '../file-history';
 import { isFromInit } from '../join-notes';
-import { contentsOf, isInUse } from '../join/disk-contents';
+import { contentsOf } from '../join/disk-contents';
 import { backgroundLog } from '../join/first-use';
 import { includeLine } from '../join/install-resource';
 import { deviceOf, hasUnits, mountsOf } from '../join/joining';
@@ -21,8 +21,9 @@ import { APPLIED } from '../join/kept-files';
 import { releaseMountPoint } from '../join/mount-point';
 import { notifyActions } from '../join/notify-timer';
 import { membership, stopOwnCluster } from '../join/pacemaker';
-import { isSameDisk } from '../join/plan-disk';
-import { wipeData, wipeMetaData } from '../join/prepare-disk';
+import { claim } from '../claim/claim';
+import { isSameFile } from '../claim/same-storage';
+import { eraseDisk } from '../join/prepare-disk';
 import { ask, run } from '../../command/programs';
 import { checkSafe, putFile, readIfThere, removeFiles } from '../join/put-file';
 import { connectedPeers, resourceState, type ResourceState } from '../join/resource-state';
@@ -73,7 +74,7 @@ function refuseOtherThanRunning(
     );
   };
   if (me !== undefined && (state.minor ?? me.minor) !== me.minor) refuse(`minor ${state.minor} here`);
-  if (deleteData && state.isAttached && !isSameDisk(state.backingDevice, me?.disk ?? ''))
+  if (deleteData && state.isAttached && !isSameFile(state.backingDevice, me?.disk ?? ''))
     refuse(`the disk ${state.backingDevice}`);
 }
 
@@ -89,8 +90,11 @@ function diskChanges(installed: Installed, state: ResourceState | undefined, del
   const disk = state?.isAttached === true ? state.backingDevice : installed.me?.disk;
   if (disk === undefined || !fs.existsSync(disk)) return [];
   if (!deleteData) return [{ text: `keep the data on ${disk}` }];
-  if (state?.isAttached === true || hasOurMetaData(disk, installed))
+  const isAttached = state?.isAttached === true;
+  if (isAttached || hasOurMetaData(disk, installed)) {
+    claim(installed.cluster.name, { disk, isAttached });
     return [{ text: `erase ${disk}`, destroysData: true }];
+  }
   return [{ text: `keep ${disk}, which is not attached and has no meta-data of ${installed.cluster.name}` }];
 }
 
@@ -199,15 +203,6 @@ export async function release(wanted: Cluster): Promise<void> {
   }
 }
 
-function erase(disk: string): void {
-  const contents = contentsOf(disk);
-  if (contents === undefined) return;
-  if (isInUse(disk, contents)) throw new SetupError(`${disk} is in use: mounted, or below another device`);
-  if (contents.isFile) return run('rm', disk);
-  wipeData(disk, contents);
-  wipeMetaData(disk, contents);
-}
-
 function uninstall({ file, cluster: { name, tls }, me }: Installed): void {
   removeFiles(
     ...(tls === undefined ? [] : [tls.authority, tls.certificate, tls.key]),
@@ -248,7 +243,7 @@ export function removeHere(wanted: Cluster, deleteData: boolean, isAlone = false
   if (hasUnits() && ask('systemctl', 'is-active', unit) !== undefined)
     run('systemctl', 'stop', unit, unit.replace(/target$/, 'service'));
   run('drbdsetup', 'down', cluster.name);
-  if (deleteData && me?.disk !== undefined) erase(me.disk);
+  if (deleteData && me?.disk !== undefined) eraseDisk(cluster.name, me.disk);
   releaseMountPoint(cluster.name, deleteData && !isAlone && isNamedIn(wanted));
   uninstall(installed);
 }

@@ -1,9 +1,9 @@
-/** Whether the storage that a backup is meant for is there. If it is not mounted, its folder is one on the node's own disk. */
+/** Whether the storage that a backup or a disk file is meant for is there. If it is not mounted, its folder is one on the node's own disk. */
 import fs from 'node:fs';
 import path from 'node:path';
 import { readMounts } from '../system/mount-table';
-import { ask } from '../command/programs';
-import { SetupError } from '../command/setup-error';
+import { ask } from './programs';
+import { SetupError } from './setup-error';
 
 /** Absolute, and through the links of the part that exists. */
 export function realPathOf(file: string): string {
