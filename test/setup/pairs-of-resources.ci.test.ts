@@ -109,13 +109,17 @@ async function play(pair: Pair, folder: string): Promise<boolean> {
   }[pair.disk];
   const file = path.join(folder, `${pair.name}.res`);
   const init = [
-    `init ${pair.name} --output=${file} --size=8M --timeouts=long --backup=${machines.file('backup')}`,
+    `init ${pair.name} --output=${file} --size=8M --timeouts=long --backup=${machines.file(pair.mount === 'backup' ? folder : 'backup')}`,
     `--node=${first}=${machines.address(first)} --disk=${first}=${disk}`,
     `--node=${second}=${machines.address(second)} --disk=${second}=${machines.file(folder, 'second')}`,
     `--minor=${pair.numbers === 'minor' ? 0 : 1} --port=${pair.numbers === 'port' ? PORT : PORT + 1}`,
     ...(pair.mount === '' ? [] : [`--mount=${machines.file(pair.mount)}`]),
   ];
-  await machines.must(first, 'env', ...typed(init.join(' ')));
+  const { status, output } = await udrbd(first, init.join(' '));
+  if (status !== 0) {
+    expect(output).toContain('would be hidden by the mount');
+    return false;
+  }
   if (!pair.isUp && first === 'a') await bring('down');
   const dataOn = pair.dataOn === '' ? '' : ` --data-on=${pair.dataOn === 'first' ? first : second}`;
   if (pair.dataOn === 'second')
