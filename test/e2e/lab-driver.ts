@@ -9,7 +9,6 @@ import { type Answer, ask } from '../../src/lab/run-on-host';
 import { until } from '../until';
 import { runningPid } from '../../src/host-files/run-directory';
 import { allWorkerFolders, workerFolderOf } from '../../src/host-files/worker-files';
-import { drbdadm } from '../../src/lab/in-this-process';
 
 /** A host, its name, or its index. */
 export type Host = LabHost | string | number;
@@ -83,13 +82,6 @@ export abstract class LabDriver {
     if (exitCode === 0) return stdout;
     const command = `${this.host(host).name}: ${words.join(' ')}`;
     throw new Error(`${command}: exit code ${exitCode}\n${stdout}${stderr}${this.logs()}`);
-  }
-
-  /** Waits until `drbdadm why` says that, whatever its line breaks. It asks in this process, which is much cheaper. */
-  untilWhy(host: Host, resource: string, wanted: RegExp): Promise<void> {
-    const why = async (): Promise<string> =>
-      (await drbdadm(this.lab, this.host(host), 'why', resource)).stdout.replaceAll(/\s+/g, ' ');
-    return untilMatches(wanted, why);
   }
 
   open(host: Host, minor = 0): Promise<NbdClient> {

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { type LabHost } from '../../src/lab/lab-host';
 import { until } from '../until';
 import { Cluster } from './cluster';
+import { untilWhySays } from './why-here';
 
 const MiB = 1024 * 1024;
 const slow = 'c-max-rate 250k; c-min-rate 250k; resync-rate 250k;';
@@ -62,7 +63,7 @@ afterAll(() => cluster.destroy());
 const why = async (index: number, resource: Resource): Promise<string> =>
   (await drbdadm(index, 'why', resource)).replaceAll(/\s+/g, ' ');
 const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> =>
-  cluster.untilWhy(index, resource, wanted);
+  untilWhySays(cluster, index, resource, wanted);
 const WELL = /all is as it should be/;
 
 /** Both connect with other settings; what is configured is back after `check`. */

@@ -4,6 +4,7 @@ import path from 'node:path';
 import { type LabHost } from '../../src/lab/lab-host';
 import { complaintOfPromtool, exportedBy, hasPromtool } from './alerts';
 import { Cluster } from './cluster';
+import { untilWhySays } from './why-here';
 
 const MiB = 1024 * 1024;
 const resources = ['r0', 'r1', 'r2', 'r3'] as const;
@@ -57,7 +58,7 @@ async function why(index: number, resource: Resource): Promise<string> {
   return (await drbdadm(index, 'why', resource)).replaceAll(/\s+/g, ' ');
 }
 const untilWhy = (index: number, resource: Resource, wanted: RegExp): Promise<void> =>
-  cluster.untilWhy(index, resource, wanted);
+  untilWhySays(cluster, index, resource, wanted);
 /** What the hosts exported in some of these states, for the test of the alerts. */
 const kept: Parameters<typeof complaintOfPromtool>[1][number][] = [];
 async function keep(index: number, resource: Resource, ...alerts: readonly string[]): Promise<void> {

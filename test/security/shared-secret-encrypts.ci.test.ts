@@ -5,6 +5,7 @@ import path from 'node:path';
 import { labConfiguration } from '../../src/lab/lab-configuration';
 import { Cluster } from '../e2e/cluster';
 import { untilMatches } from '../e2e/lab-driver';
+import { untilWhySays } from '../e2e/why-here';
 
 const MiB = 1024 * 1024;
 const SECRET = 'what-only-the-two-know';
@@ -58,7 +59,7 @@ test('writes of every size arrive, also after a reload and a crash', async () =>
 
 test('another secret is named as the cause on both nodes', async () => {
   await reconnectBetaWith('another-one');
-  for (const host of [0, 1]) await cluster.untilWhy(host, 'r0', /shared-secret is not the same/);
+  for (const host of [0, 1]) await untilWhySays(cluster, host, 'r0', /shared-secret is not the same/);
   await cluster.run(1, 'drbdadm', 'adjust', 'r0');
   await untilConnected('yes');
 });
@@ -79,7 +80,7 @@ test('clear text is refused, also by a new daemon, until it is allowed', async (
   await cluster.crash(0);
   await untilConnected('yes');
   await reconnectBetaWith('');
-  await cluster.untilWhy(0, 'r0', /udrbd allow-clear-text r0 1/);
+  await untilWhySays(cluster, 0, 'r0', /udrbd allow-clear-text r0 1/);
   expect(await status(0)).not.toContain('connection:Connected');
   expect(await cluster.run(0, 'udrbd', 'allow-clear-text', 'r0', '1')).toContain('One peer may');
   await untilConnected('no');
@@ -122,5 +123,5 @@ test('`tls yes` without certificates encrypts with the secret, and is refused wi
   await untilConnected('yes');
   expect(await why(1)).toMatch(/shared.secret: replication with alpha/i);
   await reconnectBetaWith('another-one');
-  for (const host of [0, 1]) await cluster.untilWhy(host, 'r0', /shared-secret is not the same/);
+  for (const host of [0, 1]) await untilWhySays(cluster, host, 'r0', /shared-secret is not the same/);
 });

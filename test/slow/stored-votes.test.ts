@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import path from 'node:path';
 import { LabUser } from '../e2e/lab-user';
 import { until } from '../until';
+import { untilWhySays } from '../e2e/why-here';
 
 const LIMIT = 300_000;
 const DISKS = ['alpha', 'beta'] as const;
@@ -35,7 +36,7 @@ const votesOf = (host: string): string => path.join(directory, host, 'run/lib/vo
 const diskOf = (host: string): string => path.join(directory, host, 'disk');
 const why = async (host: string): Promise<string> =>
   (await user.attempt('exec', host, '--', 'drbdadm', 'why', 'r0')).text.replace(/\s+/g, ' ');
-const untilWhy = (host: string, text: RegExp): Promise<void> => user.untilWhy(host, 'r0', text);
+const untilWhy = (host: string, text: RegExp): Promise<void> => untilWhySays(user, host, 'r0', text);
 
 async function up(...layout: readonly string[]): Promise<void> {
   await user.must('up', '--size', '8M', ...layout, ...OPTIONS.flatMap((option) => ['--option', option]));
