@@ -4,6 +4,14 @@ import { type BackingDevice } from '../disk/backing-device';
 import { sizeText } from '../facts/device-size';
 import { type Device } from '../model/objects';
 
+/** A peer was shrunk to that size while this node was away. The superblock here is then from before its file system shrank. */
+const followsPeer = ({ resource, vnr, diskOptions }: Device, sectors: number): boolean =>
+  diskOptions?.size === sectors &&
+  resource.connections.some(
+    ({ refusal }) =>
+      refusal?.kind === 'peer-disk-too-small' && refusal.volume === vnr && refusal.available === sectors,
+  );
+
 /** `done` gets the reason, or undefined if nothing is known to reach beyond `sectors`. */
 export function whyNotShrinkTo(
   device: Device,
@@ -11,7 +19,7 @@ export function whyNotShrinkTo(
   sectors: number,
   done: (reason: string | undefined) => void,
 ): void {
-  if (device.size * 512 < HEAD_BYTES) return done(undefined);
+  if (device.size * 512 < HEAD_BYTES || followsPeer(device, sectors)) return done(undefined);
   const head = new Uint8Array(HEAD_BYTES);
   const onRead = backing.holdUntil((error) => {
     if (error !== 0)

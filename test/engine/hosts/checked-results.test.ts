@@ -48,6 +48,25 @@ test.each(Object.keys(HEADS))('a device shrinks to the end of its %s, and no fur
   a.must(resize(8 * MiB));
 });
 
+test('a node that has missed the shrinking of the file system and of the device can follow', () => {
+  const { world, a, b } = twoInSync();
+  const [head, opener] = [Buffer.alloc(4096), a.open(true)];
+  HEADS['ext file system']?.(head);
+  a.write(opener, 0, head);
+  b.must({ command: 'disconnect', resource: 'r0', peerNodeId: 0, force: false });
+  head.writeUInt32LE(4096, 0x404);
+  a.write(opener, 0, head);
+  a.must(resize(4 * MiB));
+  expect(said(b.request(resize(4 * MiB)))).toMatch('would cut off');
+  for (const [host, peerNodeId] of [
+    [a, 1],
+    [b, 0],
+  ] as const)
+    host.request({ command: 'connect', resource: 'r0', peerNodeId, tentative: false, discardMyData: false });
+  world.run(15_000);
+  b.must(resize(4 * MiB));
+});
+
 test('a resize fails unless the device gets the size', () => {
   const { a, b } = twoInSync();
   a.must(resize(4 * MiB));
