@@ -5,7 +5,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 
-const LONGEST_WAIT = 600_000;
+const LONGEST_WAIT = 1_200_000;
 
 function takeTurn(mode: '--shared' | '--exclusive'): void {
   let holder: ChildProcess | undefined;
@@ -25,4 +25,5 @@ export const mountsFileSystems = (): void => takeTurn('--exclusive');
 export const copiesMounts = (): void => takeTurn('--shared');
 
 /** For a new namespace: its copies of the file systems on labs' devices, whose tests take no turns. */
-export const DROP_MOUNTS = 'findmnt -rno TARGET | grep /udrbd-dev- | grep /mnt | xargs -r umount -l';
+export const DROP_MOUNTS =
+  'findmnt -rno TARGET | grep /udrbd-dev- | grep -e /mnt -e /live -e /copy | xargs -r umount -l';

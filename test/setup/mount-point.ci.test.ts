@@ -3,7 +3,9 @@ import fs from 'node:fs';
 import { testWith } from '../e2e/device-lab';
 import { type Machines } from './machines';
 import { machinesWithSsh, typed } from './over-ssh';
+import { mountsFileSystems } from '../mount-turns';
 
+mountsFileSystems();
 const onMachine = testWith('mount points', ['mkfs.ext4', 'chattr', 'unshare']);
 let machines: Machines;
 const sh = (script: string): Promise<string> => machines.must('a', 'sh', '-ec', script);

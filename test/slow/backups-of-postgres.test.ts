@@ -1,14 +1,17 @@
-/** Backups of a PostgreSQL under pgbench, restored into another resource, started and checked. Only in the release check. */
+/** Backups of a PostgreSQL under pgbench, restored into another resource, started and checked. */
 import fs from 'node:fs';
 import { DeviceLab, oldKernel, testWith } from '../e2e/device-lab';
+import { isRelease } from '../depth';
+import { mountsFileSystems } from '../mount-turns';
 
-const BACKUPS = 20;
+mountsFileSystems();
+const BACKUPS = isRelease ? 20 : 2;
 const VERSIONS = '/usr/lib/postgresql';
 const version = fs.existsSync(VERSIONS) ? fs.readdirSync(VERSIONS).sort().at(-1) : undefined;
 const onMachine = testWith(
   'backups of PostgreSQL',
-  ['mkfs.ext4', 'runuser', 'qemu-img'],
-  version === undefined ? 'PostgreSQL is not installed' : oldKernel(),
+  ['mkfs.ext4', 'runuser', 'qemu-img', `${VERSIONS}/${version}/bin/pgbench`],
+  oldKernel(),
 );
 
 /** r0 is in use, and r1 takes the restores. Tables are on volume 0 and the WAL on volume 1, so both have to be of one moment. */
@@ -53,8 +56,8 @@ onMachine(
         await lab.untilSays(`${FUNCTIONS}\nsql live 'select count(*) > 100 from pgbench_history'`, /^t/);
         let last = 0;
         for (let round = 1; round <= BACKUPS; round++) {
-          const host = round % 4 === 0 ? 'alpha' : 'beta';
-          const freeze = round % 8 === 0 ? '--freeze' : '';
+          const host = round % 4 === 2 ? 'alpha' : 'beta';
+          const freeze = round % 8 === 2 ? '--freeze' : '';
           const before = await committed();
           await sh(`rm -rf backup; on ${host} udrbd backup ${freeze} r0 backup`);
           const after = await committed();
@@ -85,7 +88,7 @@ onMachine(
   3_600_000,
 );
 
-const POINTS = 30;
+const POINTS = isRelease ? 30 : 8;
 const IN_SYNC =
   'lab wait --timeout 300s --for replication=Established --for alpha.disk=UpToDate --for beta.disk=UpToDate';
 const transactions = (count: number): string =>
