@@ -1,11 +1,12 @@
-/** More images for the conformance test: 400 for a release. */
+/** More images for the conformance test: 40, and 400 for a release. */
 import { compareGenerated, hasReference, type Tally } from '../drbdmeta/compare-with-reference';
 import { ScratchHost } from '../drbdmeta/scratch-host';
+import { isRelease } from '../depth';
 
 const isInstalled = hasReference();
 const compare = isInstalled ? test : test.skip;
 
-const BATCH = 100;
+const BATCH = isRelease ? 100 : 10;
 const batches = Array.from({ length: 4 }, (_, i) => 10_000 + i * BATCH);
 
 compare.each(batches)(
