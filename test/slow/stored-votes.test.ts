@@ -120,7 +120,9 @@ test(
   async () => {
     await up('--hosts', '5');
     await on('alpha', `drbdadm primary r0; ${io('write', 1)}`);
-    for (const host of ALL) for (const lost of ['delta', 'epsilon']) await user.must('cut', host, lost);
+    // The Primary is cut last: otherwise the others may have time to outdate these two.
+    for (const host of ALL.toReversed())
+      for (const lost of ['delta', 'epsilon']) await user.must('cut', host, lost);
     await on('alpha', `timeout 60 ${io('write', 2)}`);
     for (const host of DISKS) await user.must('power-off', host);
     await user.until('gamma.alpha.connection=Connecting', 'gamma.beta.connection=Connecting');
