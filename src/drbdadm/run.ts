@@ -38,6 +38,7 @@ import { type Plan, type PlannedCommand, type Tool } from './planning/plan';
 import { configurationRegistry, registeredConfiguration, registrationOf } from './host/registry';
 import { runningProxies, runningState } from './adjust/running-state';
 import { sharedDiskRefusal } from './execution/shared-disk';
+import { withoutSwappedDisks } from './execution/swapped-disks';
 
 /** The world of one run of drbdadm. Texts are byte strings: one character per byte. */
 export interface DrbdadmIo {
@@ -374,15 +375,15 @@ async function runCommand(line: CommandLine, io: DrbdadmIo, nodeName: string): P
   const directory = runDirectoryPath(io.env);
   const ownTool = ownTools(io.env.PATH, io.ownDirectory);
   const register = configurationRegistry(directory, config.file);
-  const refusal =
-    line.dryRun || !runsOwnToolsOnly(line, plan, ownTool) ? undefined : sharedDiskRefusal(plan, config);
+  const checksDisks = !line.dryRun && runsOwnToolsOnly(line, plan, ownTool);
+  const refusal = checksDisks ? sharedDiskRefusal(plan, config) : undefined;
   if (refusal !== undefined) {
     io.stderr(`${refusal}\n`);
     return 10;
   }
   if (!line.dryRun) io.beforeRunning?.(wantsOwnProcess(line, plan) || !runsOwnToolsOnly(line, plan, ownTool));
   if (!line.dryRun && ['up', 'adjust'].includes(line.command.name)) noteBroughtUp(directory, plan);
-  return executePlan(plan, {
+  return executePlan(checksDisks ? withoutSwappedDisks(plan, config) : plan, {
     dryRun: line.dryRun,
     verbose: line.verbosity > 0,
     shellVariable: line.shellVariable,

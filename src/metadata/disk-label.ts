@@ -33,3 +33,17 @@ export function encodeLabel({ resource, volume }: DiskLabel, superblock: Uint8Ar
   view.setUint32(VOLUME, volume);
   new TextEncoder().encodeInto(resource, superblock.subarray(NAME, END));
 }
+
+/**
+ * LINSTOR names each device after its resource and volume, so the names cannot swap. It deletes a resource by `down` alone, and may then
+ * restore another one's snapshot under the same name.
+ */
+export const isNamedFor = ({ resource, volume }: DiskLabel, path: string): boolean =>
+  /^(?:Linstor-Crypt-)?(.*)_(\d{5})(?:\.img)?$/
+    .exec(path.split('/').at(-1) ?? '')
+    ?.slice(1)
+    .join() === [resource, String(volume).padStart(5, '0')].join();
+
+export const otherVolumeText = (path: string, found: DiskLabel, own: DiskLabel): string =>
+  `${path} is the disk of resource ${found.resource}, volume ${found.volume}, not that of ${own.resource}, volume ${own.volume}. ` +
+  'Devices may have swapped their names: correct `disk` in drbd.conf, best with a name in /dev/disk/by-id.';

@@ -65,6 +65,17 @@ test('swapped disks are refused after a restart, and attach once they are back',
   expect([await attach('db', 1), await attach('web', 2)]).toMatchObject([ATTACHED, ATTACHED]);
 });
 
+test('a reinstalled node refuses swapped disks too, and leaves their labels alone', async () => {
+  await downAll();
+  await cluster.kill(0);
+  await cluster.run(0, 'sh', '-c', 'rm -r "$UDRBD_RUN_DIR/lib/disks"');
+  swapFiles();
+  expect([await attach('db', 1), await attach('web', 2)]).toMatchObject([refusedAs('web'), refusedAs('db')]);
+  await downAll();
+  swapFiles();
+  expect([await attach('db', 1), await attach('web', 2)]).toMatchObject([ATTACHED, ATTACHED]);
+});
+
 test('the command in the refusal gives a resource the disk of another one', async () => {
   await downAll();
   configure(['db', 'two']);

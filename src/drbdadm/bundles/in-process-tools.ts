@@ -8,6 +8,8 @@ import { chainedConnections, forgetConnections, sharedConnections } from '../../
 import { type DrbdsetupIo, runDrbdsetup as drbdsetup } from '../../drbdsetup/run';
 import { type CallOrder } from '../back-ends/back-ends';
 
+export { swappedDiskRefusal } from '../../drbdmeta/stored-label';
+
 interface Ordered {
   readonly order?: CallOrder;
 }

@@ -46,7 +46,12 @@ export function levelsAhead(
   let count = 0;
   for (const entries of stages) {
     if (entries.length === 0) continue;
-    if (!entries.every(({ command }) => commands.has(command))) break;
+    if (
+      !entries.every(
+        ({ command, steps }) => commands.has(command) && steps.every(({ kind }) => kind === 'call'),
+      )
+    )
+      break;
     count += entries.length;
     if (count > MOST_ENTRIES) return [];
     const first = levels.length;
