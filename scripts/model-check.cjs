@@ -18,6 +18,7 @@ const LAYOUTS = [
   'quorum DISKS=2 CLIENT=true',
   'quorum DISKS=2 CLIENT=true COPIES=2',
   'membership DISKS=2',
+  'positions',
 ];
 if (isRelease) LAYOUTS.push('quorum DISKS=3 COPIES=2', `quorum ${MIGRATION}`, 'membership DISKS=3');
 
@@ -27,11 +28,17 @@ const BUGS = [
   'quorum PRIMARY_STORES=false DISKS=2 REPLACES=false',
   'quorum WITHHOLDS=false REPLACES=false',
   'membership JOINT=false',
+  'positions GATES=false',
 ];
 const MORE_BUGS = [
   'quorum VOTES_LAST=false REPLACES=false',
   'quorum LEARNS=false',
   `quorum FOLLOWS=false ${MIGRATION}`,
+  'positions AWAITS_ALL=false',
+  'positions STALLS=false',
+  'positions NEVER_REUSES=false',
+  'positions TARGET_TAKES=false',
+  'positions SEES_FORKS=false',
   'membership CONFIRMS=false',
   'membership KEEPS_PROPOSALS=false',
   'quorum PEERS_STORE=false REPLACES=false',

@@ -102,3 +102,12 @@ export const forced = (membership: Membership, voters: Voters, author: number): 
   origin: membership.origin,
   sets: [nextSet(membership, voters, author, FORCED_STEPS)],
 });
+
+const timesForced = ({ version }: VoterSet): number => Math.floor(version / AUTHORS / FORCED_STEPS);
+
+/** An operator has forced `own` on a part of the cluster that `node`, which has the list `other`, did not belong to. */
+export function wasForcedWithout(own: Membership, other: Membership, node: number): boolean {
+  const [ours, theirs] = [newestSet(own), newestSet(other)];
+  if (own.origin !== other.origin || isByConfiguration(ours) || ours.version <= theirs.version) return false;
+  return timesForced(ours) > timesForced(theirs) || (timesForced(ours) > 0 && seatOf(ours, node) === 'none');
+}

@@ -131,7 +131,6 @@ const hostSettings = (
 ): HostSettings => ({
   nodeName,
   onViolation: 'isolate',
-  usesStamps: true,
   trustsNetwork,
   challengeMark: challengeMarkOf(directory, nodeName),
   onPeerAway: restart.wait > 0 ? awaitPeer : undefined,

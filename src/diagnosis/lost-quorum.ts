@@ -40,7 +40,15 @@ export function quorumCause(subject: Case): string {
   if (unnamed.length > 0) return `Too few hosts are connected for quorum: ${unnamed.join(', ')} missing.`;
   if (wanted > voters.length)
     return `The options ask for ${wanted} hosts with a disk for quorum, and only ${voters.length} are set up on this host.`;
-  if (here.length < wanted) return `Too few hosts are connected for quorum: ${missing.join(', ')} missing.`;
+  if (here.length < wanted) {
+    const hasLeft = ({ isHere, disk }: (typeof voters)[number]): boolean =>
+      isHere || disk === DiskState.Outdated;
+    const isLastNode = missing.length === subject.resource.connections.length && voters.every(hasLeft);
+    const why = isLastNode
+      ? ' They had left as Outdated, but a host that has just booted counts on that only once it has met another host.'
+      : '';
+    return `Too few hosts are connected for quorum: ${missing.join(', ')} missing.${why}`;
+  }
   const bad = here
     .filter(({ disk }) => disk !== DiskState.UpToDate)
     .map(({ name, disk }) => `${name} is ${diskStateName(disk)}`);

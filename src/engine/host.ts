@@ -32,6 +32,7 @@ type Scope = string | { readonly minor: number } | undefined;
 export class Host implements HostState {
   readonly resources = new Map<string, Resource>();
   readonly minors = new Map<number, Device>();
+  readonly takenDown: HostState['takenDown'] = new Map();
   readonly endpoints = new Endpoints<Connection>();
   readonly memory = this.ports.memory ?? new MemoryBudget();
   readonly notices = new Notifier();

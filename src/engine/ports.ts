@@ -71,6 +71,8 @@ export interface Random {
   fill(bytes: Uint8Array): void;
   /** Uniform in 0 .. 2^64-1. */
   u64(): bigint;
+  /** For a new disk: uniform in 1 .. 2^32-1. */
+  identity(): number;
   /** Uniform integer in 0 .. limit-1; limit at most 2^32. */
   below(limit: number): number;
 }
@@ -323,8 +325,12 @@ export interface Vote {
   /** The newest current UUID under which this node has worked; 0: there is none. */
   readonly uuid: bigint;
   readonly membership: Membership;
-  /** On a diskless node, by node id: the highest stamp that each disk has reported. */
-  readonly stamps?: readonly number[] | undefined;
+}
+
+/** Every disk with this current UUID has stored at least this position (metadata/timeline.ts). The UUID is 0 if none is known. */
+export interface ConfirmedPosition {
+  readonly uuid: bigint;
+  readonly confirmed: number;
 }
 
 /** A vote for each volume. It is kept on the host's own storage, so it outlasts a failed disk and a restart. */
@@ -333,6 +339,9 @@ export interface StoredVotes {
   recall(resource: string, volume: number): Vote;
   /** `done` is an input of its own. `isStored`: the vote is durable. Stores of one volume do not overlap. */
   store(resource: string, volume: number, vote: Vote, done: (isStored: boolean) => void): void;
+  recallPosition(resource: string, volume: number): ConfirmedPosition | undefined;
+  /** Nothing waits for it, and it delays no vote. A later position replaces one that is not stored yet. */
+  storePosition(resource: string, volume: number, position: ConfirmedPosition): void;
 }
 
 /** What the host remembers of the disks that it has attached. */

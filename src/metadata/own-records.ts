@@ -2,8 +2,8 @@
 import { type ChangeMarker, decodeChangeMarker, encodeChangeMarker } from './change-marker';
 import { type CopyRecord, decodeCopyRecord, encodeCopyRecord } from './copy-record';
 import { decodeLabel, type DiskLabel, encodeLabel } from './disk-label';
+import { decodeDiskRecord, type DiskRecord, encodeDiskRecord } from './disk-record';
 import { decodeLostSectors, encodeLostSectors, type LostRange } from './lost-sectors';
-import { decodeStamps, encodeStamps, type Stamp } from './stamps';
 import { SUPERBLOCK_BYTES } from './superblock-flags';
 import {
   decodeDisputed,
@@ -19,7 +19,7 @@ export interface OwnRecords {
   disputed?: readonly DisputedBlocks[];
   lostSectors?: readonly LostRange[];
   changeMarker?: ChangeMarker | undefined;
-  stamps?: readonly Stamp[];
+  diskRecord?: DiskRecord | undefined;
   copyRecord?: CopyRecord | undefined;
   label?: DiskLabel;
 }
@@ -29,7 +29,7 @@ export function decodeOwnRecords(bytes: Uint8Array): OwnRecords {
   const disputed = decodeDisputed(bytes, verifyFindings.length);
   const lostSectors = decodeLostSectors(bytes);
   const changeMarker = decodeChangeMarker(bytes);
-  const stamps = decodeStamps(bytes);
+  const diskRecord = decodeDiskRecord(bytes);
   const copyRecord = decodeCopyRecord(bytes);
   const label = decodeLabel(bytes);
   return {
@@ -37,7 +37,7 @@ export function decodeOwnRecords(bytes: Uint8Array): OwnRecords {
     ...(disputed.length > 0 && { disputed }),
     ...(lostSectors.length > 0 && { lostSectors }),
     ...(changeMarker && { changeMarker }),
-    ...(stamps && { stamps }),
+    ...(diskRecord && { diskRecord }),
     ...(copyRecord && { copyRecord }),
     ...(label && { label }),
   };
@@ -46,10 +46,10 @@ export function decodeOwnRecords(bytes: Uint8Array): OwnRecords {
 export function encodeOwnRecords(own: Readonly<OwnRecords>, bytes: Uint8Array): void {
   if (own.copyRecord) encodeCopyRecord(own.copyRecord, bytes);
   if (own.label) encodeLabel(own.label, bytes);
-  if (own.stamps) encodeStamps(own.stamps, bytes);
   if (own.changeMarker) encodeChangeMarker(own.changeMarker, bytes);
   if (own.verifyFindings) encodeFindings(own.verifyFindings, bytes);
   if (own.disputed) encodeDisputed(own.disputed, own.verifyFindings?.length ?? 0, bytes);
+  if (own.diskRecord) encodeDiskRecord(own.diskRecord, bytes);
   if (own.lostSectors) encodeLostSectors(own.lostSectors, bytes);
 }
 

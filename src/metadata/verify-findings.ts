@@ -15,8 +15,8 @@ export interface StoredFinding {
  */
 export type DisputedBlocks = Omit<StoredFinding, 'node'>;
 
-export const MOST_STORED_FINDINGS = 96;
-/** Earlier releases also filled the last sector, which is now that of lost-sectors.ts. */
+export const MOST_STORED_FINDINGS = 64;
+/** Earlier releases also filled the last two sectors, which are now those of disk-record.ts and lost-sectors.ts. */
 const MOST_READ_FINDINGS = 128;
 const OFFSET = 2048;
 /** Each entry stands alone, so a torn write leaves valid ones: the tag plus the node id, then two numbers of 48 bits. */
@@ -56,7 +56,7 @@ export function encodeFindings(findings: readonly StoredFinding[], superblock: U
 export function decodeDisputed(superblock: Uint8Array, findings: number): DisputedBlocks[] {
   const view = viewOf(superblock);
   const disputed: DisputedBlocks[] = [];
-  for (let index = findings; index < MOST_STORED_FINDINGS; index++) {
+  for (let index = findings; index < MOST_READ_FINDINGS; index++) {
     const at = OFFSET + index * ENTRY_BYTES;
     if (view.getUint32(at) !== DISPUTED_TAG) break;
     disputed.push({ from: getBlock(view, at + 4), end: getBlock(view, at + 10) });

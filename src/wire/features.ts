@@ -32,6 +32,10 @@ const EXTENSIONS_VERSION = 1n;
 const EXTENSIONS_MARK = 0x7564_7262n;
 export const OWN_EXTENSIONS = (EXTENSIONS_MARK << 32n) | EXTENSIONS_VERSION;
 
+/** What a node can do beyond that version, in another reserved field. Two nodes use what both name. */
+export const ABILITY = { POSITIONS: 1 } as const;
+export const OWN_ABILITIES = ABILITY.POSITIONS;
+
 export const agreeOnExtensions = (mine: bigint, peers: bigint): boolean => mine !== 0n && mine === peers;
 
 /** What the codecs must know about a connection. `protocol` 0 means: not agreed yet. */

@@ -80,6 +80,7 @@ export const CONNECTION_FEATURES = layout(
   f(8, 'u32', 'protocolMax'),
   f(12, 'i32', 'senderNodeId'),
   f(16, 'i32', 'receiverNodeId'),
+  f(40, 'u32', 'abilities'),
   f(56, 'u64', 'encryption'),
   f(64, 'u64', 'extensions'),
 );
@@ -93,7 +94,26 @@ export const VOTERS = layout(
   f(20, 'u32', 'leaseTerm'),
   f(24, 'u64', 'votedUuid'),
 );
-export const STAMP = layout(8, f(0, 'u32', 'given'), f(4, 'u32', 'seen'));
+/** udrbd 0.3 sends it during an upgrade. */
+export const STAMP = layout(8);
+/** udrbd's own. Each position of the timeline follows as two words: its UUID, then `reached` in the upper half and `confirmed` in the lower. */
+export const POSITION = layout(
+  72,
+  f(0, 'u32', 'flags'),
+  f(4, 'u32', 'identity'),
+  f(8, 'u32', 'lastStep'),
+  f(12, 'u32', 'yourIdentity'),
+  f(16, 'u32', 'yourLastStep'),
+  f(20, 'u32', 'knownConfirmed'),
+  f(24, 'u64', 'knownUuid'),
+  f(32, 'u64', 'currentUuid'),
+  f(40, 'u64', 'heardUuid'),
+  f(48, 'u32', 'heardReached'),
+  f(52, 'u32', 'heardConfirmed'),
+  f(56, 'u64', 'nearbyUuid'),
+  f(64, 'u32', 'nearbyConfirmed'),
+  f(68, 'u32', 'copiesNeeded'),
+);
 export const COPY_RECORD = layout(16, f(0, 'count', 'comparedUpTo'), f(8, 'u32', 'sources'));
 export const SCRUBBED = layout(16, f(0, 'count', 'sector'), f(8, 'count', 'sectors'));
 export const PROTOCOL = layout(

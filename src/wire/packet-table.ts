@@ -258,6 +258,13 @@ export const PACKETS = {
   P_FOUND_DAMAGED: { number: 0x7508, ...onData, since: 122, layout: L.SCRUBBED },
   P_FOUND_DISPUTED: { number: 0x7509, ...onData, since: 122, layout: L.SCRUBBED },
   P_OPERATOR_CHOOSES: { number: 0x750a, ...connData, since: 118, layout: L.NOTHING },
+  P_POSITION: {
+    number: 0x750b,
+    ...onData,
+    since: 118,
+    layout: L.POSITION,
+    tail: { name: 'timeline', kind: 'u64s', max: 4096 },
+  },
   P_SECRET_PROOF: {
     number: 0x7580,
     ...connData,

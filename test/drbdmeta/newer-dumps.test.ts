@@ -2,7 +2,6 @@
 import fs from 'node:fs';
 import { MARKER_REGIONS } from '../../src/metadata/change-marker';
 import { type OwnRecords } from '../../src/metadata/own-records';
-import { NO_STAMP } from '../../src/metadata/stamps';
 import { decodeSuperblock09, encodeSuperblock09 } from '../../src/metadata/superblock-09';
 import { runHere, ScratchHost } from './scratch-host';
 
@@ -65,9 +64,14 @@ const OWN: Required<OwnRecords> = {
     size: 4096000,
     regions: new Uint8Array(MARKER_REGIONS / 8).fill(5),
   },
-  stamps: Array.from({ length: 32 }, (_, node) =>
-    node === 0 ? NO_STAMP : { given: node, seen: 7, wasSetBack: false },
-  ),
+  diskRecord: {
+    identity: 7,
+    lastStep: 9,
+    isRestored: true,
+    votedVersion: 2 ** 40,
+    timeline: [{ uuid: 0xab00n, reached: 5, confirmed: 4 }],
+    peerDisks: Array.from({ length: 32 }, (_, node) => ({ identity: node + 1, lastStep: 3 })),
+  },
   copyRecord: { sources: 2, comparedUpTo: 64 },
   label: { resource: 'r0', volume: 1 },
 };

@@ -6,9 +6,9 @@ import { until } from '../until';
 import { Cluster } from './cluster';
 import { block } from './lab-driver';
 
-function stampOf(image: Buffer, node: number) {
-  const { stamps } = decodeSuperblock09(image.subarray(superblockByte(image.length, INDEX_INTERNAL)));
-  return stamps?.[node] ?? { given: 0, seen: 0 };
+function positionOf(image: Buffer) {
+  const { diskRecord } = decodeSuperblock09(image.subarray(superblockByte(image.length, INDEX_INTERNAL)));
+  return diskRecord?.timeline[0];
 }
 
 test('the plan keeps the other side, and says why', async () => {
@@ -16,14 +16,14 @@ test('the plan keeps the other side, and says why', async () => {
   const [alpha, beta] = [cluster.host(0).disk, cluster.host(1).disk];
   try {
     await cluster.run(0, 'drbdadm', 'primary', 'r0');
-    await until('beta has a stamp', () => stampOf(fs.readFileSync(beta), 0).given > 0);
+    await until('beta has a position', () => positionOf(fs.readFileSync(beta)) !== undefined);
     await cluster.run(1, 'drbdadm', 'down', 'r0');
     const snapshot = fs.readFileSync(beta);
     await cluster.run(1, 'drbdadm', 'up', 'r0');
     await cluster.untilDisks(0, 'UpToDate/UpToDate');
     await until('alpha knows that beta has moved on', async () => {
       await cluster.write(0, 0, block(1));
-      return stampOf(fs.readFileSync(alpha), 1).seen > stampOf(snapshot, 0).given;
+      return (positionOf(fs.readFileSync(alpha))?.confirmed ?? 0) > (positionOf(snapshot)?.reached ?? 0);
     });
     await cluster.run(0, 'drbdadm', 'secondary', 'r0');
     await cluster.run(1, 'drbdadm', 'down', 'r0');

@@ -34,6 +34,6 @@ test('the 128 findings of an earlier release are read, and make room without bei
   const back = stored({ ...superblock, lostSectors: everyOther(1) });
   expect([back.lostSectors, back.verifyFindings?.at(-1)]).toEqual([
     everyOther(1),
-    { node: 1, from: 190, end: 255 },
+    { node: 1, from: 126, end: 255 },
   ]);
 });

@@ -200,7 +200,14 @@ test('al-extents is limited by the ring', () => {
 test("udrbd's own records leave the bookmark of DRBD 9.3.5 zero, and are read back", () => {
   const own = {
     copyRecord: { sources: 2, comparedUpTo: 4096 },
-    stamps: Array.from({ length: 32 }, () => ({ given: 1, seen: 2, wasSetBack: false })),
+    diskRecord: {
+      identity: 7,
+      lastStep: 9,
+      isRestored: true,
+      votedVersion: 2 ** 40,
+      timeline: [{ uuid: 0xab00n, reached: 5, confirmed: 4 }],
+      peerDisks: Array.from({ length: 32 }, (_, node) => ({ identity: node + 1, lastStep: 3 })),
+    },
   };
   const bytes = encodeSuperblock09({ ...freshSuperblock09(1), ...own });
   expect(bytes.subarray(1392, 1432)).toEqual(new Uint8Array(40));

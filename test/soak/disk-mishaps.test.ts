@@ -36,11 +36,11 @@ async function restore(round: Round, host: LabHost): Promise<void> {
   const image = fs.readFileSync(host.disk);
   fs.cpSync(state, saved, { recursive: true });
   process.kill(pid, 'SIGCONT');
-  const { nodeId, stamps } = superblockIn(image);
+  const [before] = superblockIn(image).diskRecord?.timeline ?? [];
   await until('the peers know that the disk has moved on', () =>
     peersOf(round, host).every((peer) => {
-      const theirs = superblockIn(fs.readFileSync(peer.disk));
-      return (theirs.stamps?.[nodeId]?.seen ?? 0) > (stamps?.[theirs.nodeId]?.given ?? 0) + 1;
+      const [theirs] = superblockIn(fs.readFileSync(peer.disk)).diskRecord?.timeline ?? [];
+      return (theirs?.confirmed ?? 0) > (theirs?.uuid === before?.uuid ? (before?.reached ?? 0) : 0);
     }),
   );
   await powerOff(lab, [host]);

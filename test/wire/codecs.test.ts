@@ -113,6 +113,7 @@ test('the table is consistent: no overlaps, no gaps outside structures, every nu
     0x7508,
     0x7509,
     0x750a,
+    0x750b,
     0x7580,
     0xfff1,
     0xfff2,

@@ -193,6 +193,7 @@ test('the agreed context holds for what next() has not looked at, within one chu
     receiverNodeId: 1,
     encryption: 0n,
     extensions: 0n,
+    abilities: 0,
   } as const;
   const before = { protocol: 0, features: 0 };
   const sizes = { type: 'P_UNPLUG_REMOTE', volume: NO_VOLUME } as const;

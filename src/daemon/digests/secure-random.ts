@@ -9,6 +9,9 @@ export class SecureRandom implements Random {
   u64(): bigint {
     return randomBytes(8).readBigUInt64LE();
   }
+  identity(): number {
+    return randomInt(1, 2 ** 32);
+  }
   below(limit: number): number {
     return limit <= 1 ? 0 : randomInt(limit);
   }

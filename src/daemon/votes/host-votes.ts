@@ -7,11 +7,19 @@ import { type ControlReply, type ControlRequest } from '../../contract/requests'
 import { type DeviceSnapshot } from '../../contract/snapshot';
 import { isVoteFor, type Vote } from '../../host-files/votes/vote-files';
 import { type Host } from '../../engine/host';
-import { type EncryptedPeers, type Log, type StoredVotes, type Vote as EngineVote } from '../../engine/ports';
+import {
+  type ConfirmedPosition,
+  type EncryptedPeers,
+  type Log,
+  type StoredVotes,
+  type Vote as EngineVote,
+} from '../../engine/ports';
 import { type InputQueue } from '../network/input-queue';
 import { EncryptedPeerFiles } from './encrypted-peers';
 import { voteFolder } from './vote-folder';
 import { VoteStore } from './vote-store';
+import { LOST_VOTE } from '../../engine/model/stored-vote';
+import { PositionFiles } from './position-files';
 
 type Respond = (reply: ControlReply) => void;
 
@@ -22,12 +30,6 @@ type Respond = (reply: ControlReply) => void;
 const KEPT_FOR = 24 * 3_600_000;
 /** Milliseconds. A daemon that has just started leaves time for its resources to come up. */
 const SWEEP_EVERY = 3_600_000;
-
-/**
- * Stands for the vote in a damaged file. No disk has it, so the node waits until it has met every disk, or one with quorum. It differs
- * from the all-ones bitmap UUID that peers send for "not in sync" in more than the lowest bit, which comparisons ignore.
- */
-const UNKNOWN_UUID = 0xffff_ffff_ffff_fff0n;
 
 /** With its lowest bit set, a vote also corrects the disk's meta-data, and so is more than the disk knows. */
 const hasNoOlderDisk = (vote: Vote, { disk, info, statistics }: DeviceSnapshot): boolean =>
@@ -46,6 +48,7 @@ const exists = (file: string): Promise<boolean> =>
 export class HostVotes implements StoredVotes {
   private readonly votes: VoteStore;
   private readonly peers: EncryptedPeerFiles;
+  private readonly positions: PositionFiles;
   readonly encryptedPeers: EncryptedPeers = {
     recall: (resource, nodeId, done) =>
       void this.peers.has(resource, nodeId).then((has) => this.queue.input(() => done(has))),
@@ -62,6 +65,7 @@ export class HostVotes implements StoredVotes {
     private readonly isUp: (resource: string) => boolean = () => false,
   ) {
     this.peers = new EncryptedPeerFiles(folder, (text) => log.write('warning', text));
+    this.positions = new PositionFiles(voteFolder(folder));
     this.votes = new VoteStore(voteFolder(folder), (problem) =>
       log.write('warning', `The votes for quorum: ${problem}`),
     );
@@ -72,11 +76,11 @@ export class HostVotes implements StoredVotes {
   }
   load(): Promise<void> {
     setInterval(() => void this.sweep(Date.now()), SWEEP_EVERY).unref();
-    return this.votes.load();
+    return this.votes.load().then(() => this.votes.briefly(this.positions.load()));
   }
   recall(resource: string, volume: number): EngineVote {
-    const { uuid = 0n, membership = NO_MEMBERSHIP, stamps } = this.votes.get(resource, volume) ?? {};
-    return { uuid: this.votes.isUnreadable(resource, volume) ? UNKNOWN_UUID : uuid, membership, stamps };
+    const { uuid = 0n, membership = NO_MEMBERSHIP } = this.votes.get(resource, volume) ?? {};
+    return { uuid: this.votes.isUnreadable(resource, volume) ? LOST_VOTE : uuid, membership };
   }
   store(resource: string, volume: number, vote: EngineVote, done: (isStored: boolean) => void): void {
     const minor = this.host().resources.get(resource)?.volume(volume)?.minor ?? -1;
@@ -84,6 +88,13 @@ export class HostVotes implements StoredVotes {
     void this.votes
       .change(resource, volume, () => (isEmpty ? undefined : { resource, volume, minor, ...vote }))
       .then((isStored) => this.queue.input(() => done(isStored)));
+  }
+
+  recallPosition(resource: string, volume: number): ConfirmedPosition | undefined {
+    return this.positions.get(resource, volume);
+  }
+  storePosition(resource: string, volume: number, position: ConfirmedPosition): void {
+    this.positions.set(resource, volume, position);
   }
 
   withProblems(resources: readonly ResourceFacts[]): ResourceFacts[] {
@@ -106,14 +117,15 @@ export class HostVotes implements StoredVotes {
       ),
     );
   }
-  private reread(request: ControlRequest): Promise<void> | undefined {
+  private reread(request: ControlRequest): Promise<unknown> | undefined {
     if (request.command !== 'new-resource' && request.command !== 'new-minor') return undefined;
     const resource = this.host().resources.get(request.resource);
     if (request.command === 'new-resource') return resource ? undefined : this.votes.reread(request.resource);
     const isNew = resource !== undefined && resource.volume(request.volume) === undefined;
-    return isNew && !this.votes.get(request.resource, request.volume)
-      ? this.votes.reread(request.resource, request.volume)
-      : undefined;
+    if (!isNew || this.hangs !== undefined) return undefined;
+    const { resource: name, volume } = request;
+    const vote = this.votes.get(name, volume) ? undefined : this.votes.reread(name, volume);
+    return Promise.all([vote, this.positions.reread(name, volume)]);
   }
   private release(request: ControlRequest): Promise<unknown> | undefined {
     const { command } = request;
@@ -137,7 +149,7 @@ export class HostVotes implements StoredVotes {
           );
         }),
       );
-    return stores.length === 0 ? undefined : Promise.all(stores);
+    return stores.length === 0 ? undefined : Promise.all([...stores, this.positions.written]);
   }
   /** Removes the released votes of volumes that have not come back. A disk that still exists needs its membership when it does. */
   async sweep(now: number): Promise<void> {
@@ -148,7 +160,9 @@ export class HostVotes implements StoredVotes {
       if (!this.host().resources.has(resource) && this.isUp(resource)) continue;
       await this.votes.reread(resource, volume);
       await this.votes.change(resource, volume, (vote) => (vote && isGone(vote) ? undefined : vote));
+      if (this.votes.get(resource, volume) === undefined) this.positions.set(resource, volume, undefined);
     }
+    await this.positions.written;
   }
 
   readonly onEvent = (event: ControlEvent): void => {
@@ -164,11 +178,13 @@ export class HostVotes implements StoredVotes {
     );
     const move = async (volume: number): Promise<void> => {
       const vote = this.votes.get(from, volume);
+      this.positions.set(to, volume, this.positions.get(from, volume));
+      this.positions.set(from, volume, undefined);
       if (await this.votes.change(to, volume, () => vote && { ...vote, resource: to }))
         await this.votes.change(from, volume, (stored) => (stored === vote ? undefined : stored));
     };
     const { connections = [] } = this.host().resources.get(to) ?? this.host().resources.get(from) ?? {};
     const peers = connections.map(({ peerNodeId }) => this.peers.rename(from, to, peerNodeId));
-    await Promise.all([...[...volumes].map(move), ...peers]);
+    await Promise.all([...[...volumes].map(move), ...peers, this.positions.written]);
   }
 }

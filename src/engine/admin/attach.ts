@@ -44,7 +44,9 @@ import { noteUnseenDisk, whenVotersHaveSeenDisk } from './await-voters';
 import { allocateBitmapSlots } from './bitmap-slots';
 import { isAttaching } from './stored-result';
 import { tellUnusedDisk } from './unused-disk';
-import { admitsDisk } from '../handshake/set-back';
+import { whyNotAdmitted } from '../handshake/restored-disk';
+import { identifyDisk } from '../uuid/disk-record';
+import { noticeLostVote } from '../uuid/store-vote';
 
 const NOBODY_TO_DISCARD_FOR =
   "--discard-my-data needs a connected peer that is UpToDate. Without one, attach the disk as usual, and then run 'drbdadm connect --discard-my-data'.";
@@ -97,9 +99,6 @@ function abandon(device: Device, backing: BackingDevice, refusal: ControlReply, 
   );
 }
 
-const SET_BACK =
-  'This disk was restored from a snapshot or a copy, and no connected disk can replace its data. Connect the other disks first.';
-
 function takeOver(device: Device, backing: BackingDevice, answer: Answer): void {
   const { resource } = device;
   const giveUp = (code: number, ...info: string[]): void =>
@@ -134,7 +133,8 @@ function takeOver(device: Device, backing: BackingDevice, answer: Answer): void 
   const ifUsable = (step: () => void) => (error: ErrnoCode) =>
     error !== 0 || backing.leaving ? giveUp(ErrorCode.MetaIo) : step();
   const recovered = ifUsable(() => {
-    if (!admitsDisk(device)) return giveUp(ErrorCode.DataNotCurrent, SET_BACK);
+    const why = whyNotAdmitted(device);
+    if (why !== undefined) return giveUp(ErrorCode.DataNotCurrent, why);
     doubtUnsyncedBlocks(device, backing);
     negotiate(device, backing, tellUnusedDisk(device, backing, answer));
   });
@@ -204,6 +204,8 @@ function adoptMetadata(device: Device, backing: BackingDevice): ControlReply | u
   adoptDagtag(resource, superblock);
   const slots = allocateBitmapSlots(device);
   if (slots !== undefined) return slots;
+  identifyDisk(device, backing.isRelabelled);
+  noticeLostVote(device);
   followRole(superblock, resource.isPrimary);
   if (resource.members !== nodeBit(resource.nodeId)) {
     // Nodes that joined while the disk was detached are not in its meta-data.

@@ -30,7 +30,6 @@ import { goesWithoutBitmap } from './bitmap-slots';
 import { detach } from './detach';
 import { createDevice, destroyDevice } from './object-tree';
 import { NOT_STORED, storedReply } from './stored-result';
-import { forgetStamps } from '../uuid/stamps';
 
 const MAX_MINOR = (1 << 20) - 1;
 const MAX_VOLUME = 65534;
@@ -135,7 +134,6 @@ function invalidateAlone(device: Device, wasConnected: boolean, answer: Answer):
   const code = setState(device, { disk: DiskState.Inconsistent }, { tag: 'invalidate', verbose: true });
   if (!isSuccess(code)) return afterDeferred(resource, () => answer(refuse(code)));
   setAllSlots(device);
-  forgetStamps(device);
   device.backing?.superblockWriter.followBitmap();
   answer(refuse(StateCode.Success));
 }

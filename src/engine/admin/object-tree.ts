@@ -9,6 +9,7 @@ import { type Path } from '../ports';
 import { announceVolume } from '../send/announce';
 import { noteLeftDisk } from '../twopc/keep-votes';
 import { grantLease } from '../state/leases';
+import { recallAfterDown, rememberAcrossDown } from '../state/since-boot';
 
 export function createResource(
   host: HostState,
@@ -17,6 +18,7 @@ export function createResource(
   options: ResourceOptions,
 ): Resource {
   const resource = new Resource(host, name, nodeId, options);
+  recallAfterDown(resource);
   host.resources.set(name, resource);
   host.notices.resourceCreated(resource);
   return resource;
@@ -24,6 +26,7 @@ export function createResource(
 export function destroyResource(resource: Resource): void {
   resource.host.notices.resourceDestroyed(resource);
   resource.host.resources.delete(resource.name);
+  rememberAcrossDown(resource);
 }
 
 export function createDevice(resource: Resource, minor: number, vnr: number, options: DeviceOptions): Device {

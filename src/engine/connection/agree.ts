@@ -6,6 +6,8 @@ import { describeFault, type WireFault } from '../../wire/fault';
 import {
   agreeOnExtensions,
   agreeOnProtocol,
+  ABILITY,
+  OWN_ABILITIES,
   OWN_EXTENSIONS,
   FEATURE,
   NO_VOLUME,
@@ -92,6 +94,7 @@ export function sendFeatures(connection: Connection): void {
     ...nodeIds,
     encryption,
     extensions,
+    abilities: extensions === 0n ? 0 : OWN_ABILITIES,
   });
 }
 
@@ -118,6 +121,7 @@ function onFeatures(connection: Connection, packet: PacketOf<'P_CONNECTION_FEATU
   connection.agreedProtocol = protocol;
   connection.agreedFeatures = features;
   connection.hasExtensions = agreeOnExtensions(extensionsOf(connection), packet.extensions);
+  connection.hasPositions = connection.hasExtensions && (packet.abilities & ABILITY.POSITIONS) !== 0;
   if (speaks84 && !resource.host.actions.drbd84.accepts(connection)) return 'refuse';
   link.setContext(agreement);
   const version = `Agreed network protocol version ${protocol}`;

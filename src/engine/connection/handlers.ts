@@ -18,7 +18,7 @@ import {
   onVolume,
   pauseReading,
   peerFault,
-  reconnectBecause,
+  reconnect,
   type VolumeHandler,
   refuseForNow,
 } from '../model/packet-handler';
@@ -42,9 +42,11 @@ import { onSecretProof } from './secret-proof';
 import { receiveRole, receiveState } from './receive-state';
 import { reportOf } from '../model/voters-report';
 import { noteVotersReport, reviewMembership } from '../uuid/change-membership';
-import { findsUsSetBack } from '../facts/set-back';
-import { noteReportedStamp } from '../uuid/stamps';
+import { actOnPosition } from '../handshake/restored-disk';
+import { positionReportOf } from '../model/position-report';
+import { followPositions, noteReportedPosition } from '../uuid/advance-position';
 import { noteReportedCopyRecord } from '../uuid/copy-record';
+import { completeConfirmed } from '../data/writes/complete-write';
 
 /** The peer has refused the connection for good (engine.md 5.4). */
 function receiveDisconnect(connection: Connection): HandlerResult {
@@ -128,13 +130,17 @@ function onVoters(peerDevice: PeerDevice, packet: PacketOf<'P_VOTERS'>): Handler
   return 'ok';
 }
 
-/** A disk that the peer attaches may know more of ours than its node did. The next handshake decides. */
-function onStamp(peerDevice: PeerDevice, { given, seen }: PacketOf<'P_STAMP'>): HandlerResult {
-  noteReportedStamp(peerDevice, { given, seen });
-  const isInUse =
-    peerDevice.now.repl > ReplicationState.Off && peerDevice.device.now.disk >= DiskState.Negotiating;
-  if (!isInUse || !findsUsSetBack(peerDevice)) return 'ok';
-  return reconnectBecause(peerDevice, 'The peer has seen a later state of our disk');
+function onPosition(peerDevice: PeerDevice, packet: PacketOf<'P_POSITION'>): HandlerResult {
+  const report = positionReportOf(packet);
+  if (report === undefined) return peerFault(peerDevice, 'malformed', 'Invalid position');
+  const { device, session, resource, connection } = peerDevice;
+  const before = session.reportedPosition;
+  noteReportedPosition(peerDevice, report);
+  if (!actOnPosition(peerDevice)) return reconnect(connection);
+  if (report.isVoteUnproven !== (before?.isVoteUnproven ?? false)) refreshDerivedState(resource, 'vote');
+  if (report.copiesNeeded < (before?.copiesNeeded ?? 0)) completeConfirmed(resource);
+  followPositions(device);
+  return 'ok';
 }
 
 function receiveReplication(peerDevice: PeerDevice, { enable }: PacketOf<'P_ENABLE_REPLICATION'>): void {
@@ -179,7 +185,8 @@ const connectionHandlers: readonly [PacketName, ConnectionHandler][] = [
 const volumeHandlers: readonly [PacketName, VolumeHandler][] = [
   onVolume('P_SYNC_PARAM89', receiveSyncParameters),
   onVolume('P_VOTERS', onVoters),
-  onVolume('P_STAMP', onStamp),
+  onVolume('P_STAMP', () => 'ok'),
+  onVolume('P_POSITION', onPosition),
   onVolume('P_COPY_RECORD', noteReportedCopyRecord),
   onVolume('P_SIZES', receiveSizes),
   onVolume('P_UUIDS110', onUuids),

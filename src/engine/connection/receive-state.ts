@@ -54,7 +54,8 @@ import { noteAttachAnswer, stopAwaitingAttachAnswer } from '../state/sanitize-at
 import { changeState, refreshDerivedState, setState } from '../state/transaction';
 import { noteHandshakeResult, noteStateCompared } from '../twopc/exchange';
 import { answerIfReady } from '../twopc/participant';
-import { handleSetBack } from '../handshake/set-back';
+import { passesGate } from '../handshake/restored-disk';
+import { dropForcedMembership } from '../uuid/change-membership';
 
 /** The peer's state word, decoded. */
 export interface PeerState {
@@ -239,7 +240,7 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
     peerDevice.session.uuidsReceived &&
     announced.disk >= DiskState.Negotiating &&
     device.now.disk >= DiskState.Negotiating;
-  if (connecting && handleSetBack(peerDevice, state.disk)) return 'retry';
+  if (connecting && !passesGate(peerDevice, state.disk)) return 'retry';
   if (connecting && isOtherThanExposed(peerDevice, state.disk)) {
     if (exposeUuidOf(peerDevice)) return 'retry';
     logLine(peerDevice, 'warning', 'Peer has not the data that we work on, connecting again later.');
@@ -274,6 +275,10 @@ function decide(peerDevice: PeerDevice, announced: PeerState, state: PeerState, 
   } else if (announced.disk === DiskState.Diskless && connecting) {
     logLine(peerDevice, 'info', `peer's exposed UUID: ${hex16(peerDevice.peerUuid)}`);
   }
+  const takesPeersData =
+    repl === ReplicationState.WFBitMapT ||
+    (isDetached(device.now.disk) && announced.quorum && pdsk === DiskState.UpToDate);
+  if (connecting && takesPeersData && dropForcedMembership(peerDevice)) return 'retry';
   if (!connecting && staysOlder(peerDevice, pdsk)) pdsk = DiskState.Outdated;
   return { repl, pdsk, resyncSuspPeer: announced.pausesResync, peerRole: announced.role };
 }

@@ -44,6 +44,7 @@ const IGNORED_FOR_UNKNOWN_VOLUME: ReadonlySet<PacketName> = new Set<PacketName>(
   'P_STATE',
   'P_VOTERS',
   'P_STAMP',
+  'P_POSITION',
   'P_COPY_RECORD',
   'P_ENABLE_REPLICATION_NEXT',
 ]);

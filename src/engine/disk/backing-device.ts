@@ -22,7 +22,7 @@ import { type DiskWatchOwner, type WatchedDisk } from './disk-watch';
 import { loadBitmap, recoverBitmap, type Recovery } from './load-bitmap';
 import { type MetaDataTarget } from './meta-data-writer';
 import { SuperblockWriter } from './superblock-writer';
-import { type DiskLabel } from '../../metadata/disk-label';
+import { type DiskLabel, isSameLabel } from '../../metadata/disk-label';
 import { removeDisputed } from './disputed-blocks';
 import { Scope } from '../scope';
 import { TrackedChanges } from './tracked-changes';
@@ -81,12 +81,9 @@ export class BackingDevice implements MetaDataTarget {
   looks: (() => void)[] | undefined;
   /** Sectors that become the effective size when the bitmap is written (persist-size.ts). */
   sizeToPersist: number | undefined;
-  onWrite: (() => void) | undefined;
   private unstoredRemovals = 0;
   /** The label that the disk had before this attach. */
   formerLabel: DiskLabel | undefined;
-  /** Most of its blocks are still right, so resyncs compare checksums. */
-  wasSetBack = false;
   /** `attach --discard-my-data`. It counts while the disk is Negotiating. */
   isToBeDiscarded = false;
   /** Empty until `loadBitmap`. */
@@ -120,6 +117,16 @@ export class BackingDevice implements MetaDataTarget {
     this.activityLog = new ActivityLog(this, this.bitmapWriter, alExtents, opened.firstTransaction);
     const onDirtyTimer = (): void => owner.onDirtyTimer();
     this.superblockWriter = new SuperblockWriter(this, onDirtyTimer, this.bitmapWriter, this.activityLog);
+  }
+
+  /** The disk came with the label of another volume: it is a clone, or its resource was renamed. */
+  get isRelabelled(): boolean {
+    const { formerLabel, superblock } = this;
+    return (
+      formerLabel !== undefined &&
+      superblock.label !== undefined &&
+      !isSameLabel(formerLabel, superblock.label)
+    );
   }
 
   // --- MetaDataTarget
@@ -278,7 +285,6 @@ export class BackingDevice implements MetaDataTarget {
   }
   /** Wraps the waiter of a write. A write that replaces lost sectors completes only when the stored superblock no longer lists them. */
   healing(sector: number, sectors: number, waiter: DiskWaiter): DiskWaiter {
-    this.onWrite?.();
     this.changes.noteWrite(sector, sectors);
     if (!this.bad.overlaps(sector, sectors)) return waiter;
     const done: Done = (error) => waiter.onDiskDone(error);

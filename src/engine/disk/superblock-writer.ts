@@ -13,7 +13,7 @@ import { type ActivityLog } from './activity-log';
 import { type BitmapWriter } from './bitmap-writer';
 import { type Done, unlessFailed } from './disk-batch';
 import { flushBefore, type MetaDataTarget, MetaDataWriter, secureWrites } from './meta-data-writer';
-import { differOnlyInStamps } from '../../metadata/stamps';
+import { differOnlyInDiskRecord } from '../../metadata/disk-record';
 
 const DIRTY_MILLISECONDS = 5000;
 
@@ -141,10 +141,10 @@ export class SuperblockWriter extends MetaDataWriter implements TimerWaiter {
     };
     const clearsPrimaryFlag = (this.durable.flags & ~trusted.flags & DeviceFlag.PRIMARY_IND) !== 0;
     const needsBitmap = followsBitmap || clearsPrimaryFlag;
-    // A stamp claims nothing of the data, and must not flush them every second.
-    const isStamp = this.durableBytes !== undefined && differOnlyInStamps(bytes, this.durableBytes);
+    // A step of the position claims nothing of unflushed writes, and must not flush them every second.
+    const isStep = this.durableBytes !== undefined && differOnlyInDiskRecord(bytes, this.durableBytes);
     const write = (): void =>
-      this.write(bytes, needsBitmap ? secureWrites : isStamp ? noFlush : flushBefore, onDiskDone);
+      this.write(bytes, needsBitmap ? secureWrites : isStep ? noFlush : flushBefore, onDiskDone);
     if (needsBitmap) this.bitmapWriter.writeDirty(unlessFailed(onDiskDone, write));
     else write();
   }
@@ -170,7 +170,8 @@ export const summaryOf = (superblock: Superblock09) => ({
   currentUuid: superblock.currentUuid,
   effectiveSize: superblock.effectiveSize,
   absent: absentNodes(superblock),
-  stamps: superblock.stamps,
+  timeline: superblock.diskRecord?.timeline,
+  lastStep: superblock.diskRecord?.lastStep,
 });
 
 /** The nodes that this superblock does not require for quorum after a restart. */

@@ -21,6 +21,8 @@ export type Verdict =
   | 'misses-a-copy'
   /** A disk lacks the data, and may have our current UUID. */
   | 'needs-uuid'
+  /** Fewer disks have the data than `quorum-minimum-redundancy` asks for. The peers, whose quorum we use, have yet to notice that. */
+  | 'awaits-copies'
   | 'no-quorum';
 
 const isStoringUuid = ({ newUuid, now, peerDevices, vote }: Device): boolean =>
@@ -38,6 +40,20 @@ function goodDisks({ now, resource, peerDevices }: Device): number {
   return good;
 }
 
+export const reliesOnPeersCount = ({ resource, now }: Device): boolean =>
+  resource.requiresCopies && now.disk <= DiskState.Attaching;
+
+/** Only a node with a disk knows which disks have left for good, and so how many copies are needed. */
+function lacksCopies({ peerDevices }: Device, holding: number): boolean {
+  let [copies, needed] = [0, Infinity];
+  for (const { now, session, peerNodeId } of peerDevices) {
+    if ((holding & bitOf(peerNodeId)) !== 0) copies++;
+    if (now.pdsk === DiskState.UpToDate && session.peerQuorate)
+      needed = Math.min(needed, session.reportedPosition?.copiesNeeded ?? 0);
+  }
+  return needed < Infinity && copies < needed;
+}
+
 /** Decides on a request whose disk I/O and acks are done. `holding` and `lacking`: node ids (bits) of disks with and without its data. */
 export function completionGate(device: Device, holding: number, lacking: number): Verdict {
   if (device.admission === 'fails') return 'fails';
@@ -46,5 +62,6 @@ export function completionGate(device: Device, holding: number, lacking: number)
   if ((holding & good) === 0) return 'no-copy';
   if ((lacking & good) !== 0) return 'misses-a-copy';
   if (lacking !== 0 && device.newUuid.isNeeded) return 'needs-uuid';
-  return device.now.haveQuorum ? 'completes' : 'no-quorum';
+  if (!device.now.haveQuorum) return 'no-quorum';
+  return reliesOnPeersCount(device) && lacksCopies(device, holding & good) ? 'awaits-copies' : 'completes';
 }

@@ -11,6 +11,7 @@ import { hasNode, NO_NODES, nodesIn, nodesOf } from '../node-mask';
 import { missesFarWrites } from './far-primaries';
 import { type SeenDisk } from '../model/stored-vote';
 import { type VotersReport } from '../model/voters-report';
+import { diskRecordOf, isBelowKnownPosition } from './positions';
 
 /** The disk is detached, or will be as soon as its last request has finished. */
 export const isDetached = (disk: DiskState): boolean =>
@@ -102,9 +103,9 @@ function mayHaveLostNewestDisk(device: Device): boolean {
       disks.some(({ peerNodeId }) => vote.seenAs.get(peerNodeId) === kind);
     return ((isOwnBlank && vote.mayBeOnOwnDisk) || seenAs('blank')) && seenAs('voter');
   }
-  const wasSetBack = device.backing?.superblock.stamps?.some((stamp) => stamp.wasSetBack) === true;
+  const isRestored = diskRecordOf(device)?.isRestored === true;
   if (
-    !(isOwnBlank || wasSetBack) ||
+    !(isOwnBlank || isRestored) ||
     disks.length % 2 === 0 ||
     !disks.some(({ votersReport }) => votersReport?.matchesDisk)
   )
@@ -116,8 +117,10 @@ function mayHaveLostNewestDisk(device: Device): boolean {
     );
 }
 
-/** This node has voted for a UUID, or followed one while diskless, that its disk does not know. A disk that may have it is missing. */
+/** This node knows a position, has voted for a UUID, or followed one while diskless, that its disk lacks. A disk that may have it is missing. */
 export const hasSeenNewerData = (node: DeviceChange, side: Side): boolean =>
+  (isBelowKnownPosition(node.device) &&
+    (deletedDisks(node.device).length > 0 || node.peers.some((peer) => isMissing(peer, side)))) ||
   mayBeOnMissingDisk(node, side, node.device.known.followedUuid) ||
   (node.device.resource.usesQuorum && mayBeOnMissingDisk(node, side, node.device.vote.uuid));
 

@@ -45,10 +45,17 @@ export const missesPrimary = ({ next }: Resource): boolean =>
  * other peer, which gets those writes and counts our vote for them.
  */
 export const missesFarWrites = (resource: Resource): boolean =>
-  missesPrimary(resource) &&
+  (missesPrimary(resource) || mayMissSecondPrimary(resource)) &&
   resource.connections.some(
     ({ next, peerDevices }) => next.peerRole === Role.Primary || peerDevices.some(writesWithOurVote),
   );
+
+/** We have lost one of two Primaries, and the cluster has yet to tell whether it still writes to the other one. */
+const mayMissSecondPrimary = ({ next, twopc, connections }: Resource): boolean =>
+  next.role !== Role.Primary &&
+  twopc.asksAboutLostPeer &&
+  connections.some((one) => one.next.peerRole === Role.Primary && one.options.allowTwoPrimaries) &&
+  connections.some((one) => one.next.cstate < ConnectionState.Connected && one.lastPeerRole === Role.Primary);
 
 const writesWithOurVote = ({ resource, next, uuids }: PeerDevice): boolean =>
   resource.usesQuorum &&

@@ -20,6 +20,7 @@ import {
 } from './quorum';
 import { equivalentUuids, hasWithdrawnUuid } from './unused-uuid';
 import { membershipOf } from './voters';
+import { isAloneSinceBoot } from './since-boot';
 
 export const KNOWN_NODE = PeerFlag.HAVE_BITMAP | PeerFlag.NODE_EXISTS | PeerFlag.DEVICE_SEEN;
 
@@ -36,6 +37,7 @@ function configuredPeer(peer: PeerDeviceChange, side: Side, slotFlags: number, l
     leftLast: hasNode(peerDevice.resource.leftTogether, peerDevice.peerNodeId),
     quorate: peerDevice.session.peerQuorate,
     knowsNoUuid: peerDevice.peerUuid === 0n,
+    isVoteUnproven: peerDevice.session.reportedPosition?.isVoteUnproven === true,
   };
 }
 
@@ -146,7 +148,7 @@ const without = (text: string): QuorumDecision => ({
   text,
 });
 
-type QuorumOptions = Pick<ChangeOptions, 'hadQuorum' | 'trustsOwnDisk'>;
+type QuorumOptions = Pick<ChangeOptions, 'hadQuorum' | 'trustsOwnDisk'> & { readonly countsAllVoters?: true };
 
 /** Computes the quorum of a device on one side of a change. */
 export function computeQuorum(node: DeviceChange, side: Side, options: QuorumOptions = {}): QuorumDecision {
@@ -157,11 +159,22 @@ export function computeQuorum(node: DeviceChange, side: Side, options: QuorumOpt
   return sets.map((voters) => quorumAmong(voters, node, side, options)).reduce(jointDecision);
 }
 
+export const ALONE_SINCE_BOOT =
+  'This node has met no other since it booted. The others may have newer data. Start one of them, or use --force';
+
+/** This node has met nobody since it booted, and would have quorum only by its record that the other disks have left (since-boot.ts). */
+export function awaitsFirstPeer(node: DeviceChange, side: Side): boolean {
+  const { device, peers } = node;
+  if (!device.resource.usesQuorum || !isAloneSinceBoot(device)) return false;
+  if (peers.some((peer) => peer[side].repl > ReplicationState.Off)) return false;
+  return !computeQuorum(node, side, { hadQuorum: false, countsAllVoters: true }).have;
+}
+
 export function quorumAmong(
   voters: Voters,
   node: DeviceChange,
   side: Side,
-  { hadQuorum = node.device.now.quorum, trustsOwnDisk = false }: QuorumOptions = {},
+  { hadQuorum = node.device.now.quorum, trustsOwnDisk = false, countsAllVoters }: QuorumOptions = {},
 ): QuorumDecision {
   const { now, resource } = node.device;
   return decideQuorum({
@@ -173,7 +186,9 @@ export function quorumAmong(
     isForced: trustsOwnDisk,
     countedDisks: now.countedDisks,
     hadTiebreaker: now.byTiebreaker,
-    peers: otherVoters(node, side, voters),
+    peers: otherVoters(node, side, voters).map((peer) =>
+      countsAllVoters ? { ...asAbsent(peer), lost: false } : peer,
+    ),
   });
 }
 

@@ -21,6 +21,8 @@ export interface QuorumPeer {
   readonly quorate: boolean;
   /** The peer has reported no current UUID. */
   readonly knowsNoUuid: boolean;
+  /** Its stored vote may have been restored from a backup (since-boot.ts). */
+  readonly isVoteUnproven?: boolean;
 }
 export interface QuorumInput {
   readonly quorum: QuorumSetting;
@@ -84,11 +86,13 @@ function countConnected(counts: QuorumCounts, peer: QuorumPeer, hasDisk: boolean
   }
 }
 
-/** A peer that started without its disk and has no stored vote must not give quorum: that disk alone may have the last writes. */
+/** A peer that started without its disk keeps quorum, but does not grant it: its stored vote may be an old one, or missing. */
 function votesBlindly({ quorumNow, peers }: QuorumInput, peer: QuorumPeer): boolean {
-  if (quorumNow || peer.pdsk !== DiskState.Diskless || peer.intentionalDiskless || !peer.knowsNoUuid)
-    return false;
+  if (quorumNow || peer.pdsk !== DiskState.Diskless || peer.intentionalDiskless) return false;
   const others = peers.filter((other) => other !== peer);
+  if (peer.isVoteUnproven === true)
+    return others.some((other) => !other.connected && (other.tiebreaker || !other.intentionalDiskless));
+  if (!peer.knowsNoUuid) return false;
   return (
     others.every(({ intentionalDiskless }) => intentionalDiskless) &&
     others.some(({ tiebreaker, connected }) => tiebreaker && !connected)

@@ -14,13 +14,13 @@ import {
 } from '../model/meta-data';
 import { logLine } from '../model/object-log';
 import { type PeerDevice } from '../model/objects';
-import { type PeerUuids, readBitmapUuid } from '../model/peer-uuids';
 import { slotsWithSameUuid } from '../uuid/slots-with-uuid';
 import { setBitmapUuid, setBitmapUuidWithHistory } from '../uuid/stored-uuids';
 import { isResync, type Strategy } from './strategy';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { isDayZeroUuid } from '../uuid/day-zero';
-import { areCompared, hasBasis, hasBeenThroughBasis } from '../out-of-sync/bitmap-basis';
+import { hasRecordedDisk } from '../facts/positions';
+import { recordPeerDisk } from '../uuid/disk-record';
 
 /** The current UUIDs that were compared. */
 interface CurrentUuids {
@@ -30,6 +30,15 @@ interface CurrentUuids {
 
 export function prepareBitmap(peerDevice: PeerDevice, strategy: Strategy, current: CurrentUuids): void {
   if (!isResync(strategy) || peerDevice.bitmapSlot < 0) return;
+  setBitsFor(peerDevice, strategy, current);
+  if (strategy.kind === 'source') recordPeerDisk(peerDevice);
+}
+
+function setBitsFor(
+  peerDevice: PeerDevice,
+  strategy: Extract<Strategy, { how: unknown }>,
+  current: CurrentUuids,
+): void {
   if (strategy.how === 'set-bitmap') setBitmap(peerDevice, strategy.kind, current);
   else if (strategy.how === 'copy-other-bitmap') copyBitmap(peerDevice, strategy.node, current.peer);
   // Our bits for the source stay: we may hold the last writes of that node, or of a third one that resynced us, which the source never
@@ -48,25 +57,14 @@ function addBitsSinceDayZero(peerDevice: PeerDevice): boolean {
   const { device, uuids, bitmapSlot } = peerDevice;
   // A disk whose resync was interrupted has bits of its own.
   const mayBeBlank = uuids?.dirtyBits === 0 && (uuids.flags & UUID_FLAG.INCONSISTENT) !== 0n;
-  if (!mayBeBlank || !isDayZeroUuid(device, uuids.currentUuid)) return false;
+  if (!mayBeBlank || hasRecordedDisk(peerDevice) || !isDayZeroUuid(device, uuids.currentUuid)) return false;
   const [before, unused] = [outOfSyncBits(peerDevice), unusedBitmapIndex(superblockOf(device))];
   if (unused >= 0) mergeSlot(device, unused, bitmapSlot);
-  else if (isPartialSlot(device, bitmapSlot) && !seemsFormerDisk(peerDevice, uuids))
-    setSlot(device, bitmapSlot);
+  else if (isPartialSlot(device, bitmapSlot)) setSlot(device, bitmapSlot);
   if (outOfSyncBits(peerDevice) === before) return false;
   logLine(peerDevice, 'info', 'The peer has a new disk: resyncing all that has changed since day 0');
   return true;
 }
-
-/** Without an unused slot, the UUID of day 0 is also that of a resource's first writes, so a disk with a past may well have it. */
-const seemsFormerDisk = (peer: PeerDevice, uuids: PeerUuids): boolean =>
-  showsPast(peer, uuids) && (!hasBasis(peer.device, peer.peerNodeId) || hasBeenThroughBasis(peer, uuids));
-
-/** A disk that has just been created shows none of these. */
-const showsPast = ({ device, now }: PeerDevice, { flags, bitmapUuids }: PeerUuids): boolean =>
-  areCompared(device.now.disk, now) ||
-  (flags & (UUID_FLAG.CRASHED_PRIMARY | UUID_FLAG.MAY_LACK_WRITES)) !== 0n ||
-  bitmapUuids.some((uuid) => readBitmapUuid(uuid) === 'behind');
 
 function copyBitmap(peerDevice: PeerDevice, node: number, peersUuid: bigint): void {
   const { device, bitmapSlot, peerNodeId } = peerDevice;

@@ -1,8 +1,10 @@
 /** A split brain under quorum: writes have completed on one side only, and that side alone can have quorum with an UpToDate disk. */
+import { wasForcedWithout } from '../../contract/membership';
 import { isExclusive } from '../../contract/quorum';
 import { DiskState, Role } from '../../contract/states';
 import { UUID_FLAG } from '../../wire/uuids110';
 import { authoritativeNodes, hasUpToDatePeerDisk } from '../facts/derived';
+import { hasWrittenApart, NO_COPY } from '../facts/positions';
 import { wantsBitmap } from '../model/objects';
 import { committedDevice, committedState } from '../model/state-change';
 import { has } from './compare-uuids';
@@ -25,9 +27,23 @@ const weServe = (view: View): boolean =>
   serves(view, view.peerDevice.device.now.haveQuorum, view.ownDiskAsSeen);
 const peerServes = (view: View): boolean => serves(view, view.peerDevice.session.peerQuorate, view.peerDisk);
 
+/**
+ * The side without quorum has had it, and has completed writes that the other side lacks. That side has quorum all the same, so its
+ * nodes were restored from snapshots, unless an operator has forced it.
+ */
+function hasLoserWritten(view: View): boolean {
+  const { session, votersReport, resource, peerNodeId } = view.peerDevice;
+  const self = { copy: session.toldPosition, list: session.toldVoters?.membership, node: resource.nodeId };
+  const peer = { copy: session.reportedPosition, list: votersReport?.membership, node: peerNodeId };
+  const [winner, loser] = weServe(view) ? [self, peer] : [peer, self];
+  if (winner.list && loser.list && wasForcedWithout(winner.list, loser.list, loser.node)) return false;
+  return hasWrittenApart(loser.copy ?? NO_COPY, winner.copy ?? NO_COPY);
+}
+
 export function sideByQuorum(view: View): Side {
   if (!view.peerDevice.resource.usesQuorum || view.attach || weServe(view) === peerServes(view))
     return 'undecided';
+  if (hasLoserWritten(view)) return 'undecided';
   return weServe(view) ? 'source' : 'target';
 }
 

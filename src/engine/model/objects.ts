@@ -35,6 +35,7 @@ import { ResourceScheduler } from './resource-scheduler';
 import { type ControlReply } from '../../contract/requests';
 import { type MemoryBudget, MemoryShare } from '../memory-budget';
 import { type ResyncsElsewhere } from '../../contract/between-workers';
+import { NOTHING_CONFIRMED, Positions } from './positions';
 
 export interface HostSettings {
   /** `uname -n`, for messages. */
@@ -43,8 +44,6 @@ export interface HostSettings {
   readonly protocolMax?: number | undefined;
   /** What to announce in place of `OWN_EXTENSIONS`: with 0 peers treat this engine as a kernel module, for the simulator. */
   readonly extensions?: bigint | undefined;
-  /** Disks that were restored are detected (uuid/stamps.ts). The daemon always sets it; histories that count packets leave it out. */
-  readonly usesStamps?: boolean | undefined;
   /** Replication stays in clear text where the peer is content with that too. */
   readonly trustsNetwork?: boolean | undefined;
   /** How every CRAM challenge of this node begins, in all its workers, and no other node's. */
@@ -77,6 +76,8 @@ export interface HostState {
   readonly memory: MemoryBudget;
   readonly resources: Map<string, Resource>;
   readonly minors: Map<number, Device>;
+  /** By name: `sinceBoot` of the resources that were taken down. */
+  readonly takenDown: Map<string, Resource['sinceBoot']>;
   readonly endpoints: Endpoints<Connection>;
   /** How many devices may sync at a time, 0 for all. */
   readonly resyncLimit: { most: number; timer: TimerHandle | undefined };
@@ -149,6 +150,8 @@ export class Resource {
   /** Promoted by command, not by an open. */
   explicitPrimary = false;
   downInProgress = false;
+  /** What shows that this machine was not restored before it booted (facts/since-boot.ts). */
+  sinceBoot: 'alone' | 'has-met-peers' | 'confirmed' = 'alone';
   /** Demotions of this node under way. */
   demotions = 0;
   /** Nodes that left the members at the same moment: they may be connected to each other. */
@@ -242,6 +245,8 @@ export class Connection {
   agreedFeatures = 0;
   /** The peer is udrbd, with the same version of the extensions to DRBD's protocol. */
   hasExtensions = false;
+  /** It also exchanges positions, which udrbd 0.3 does not. */
+  hasPositions = false;
   /** Why the connection was last refused or dropped (refusals.ts). */
   refusal: ConnectionRefusal | undefined;
 
@@ -318,6 +323,7 @@ export class Device {
   announcedOutOfSync: NodeMask = NO_NODES;
   readonly newUuid = new NewUuid();
   readonly vote: StoredVote;
+  readonly positions: Positions;
   forceDetach = false;
   /** This node had quorum alone when its disk was last used. */
   restoreQuorum = false;
@@ -349,6 +355,9 @@ export class Device {
     const haveQuorum = !resource.usesQuorum;
     this.now = { disk: DiskState.Diskless, haveQuorum, quorum: false, countedDisks: 0, byTiebreaker: false };
     this.next = { ...this.now };
+    this.positions = new Positions(
+      resource.host.ports.votes?.recallPosition(resource.name, vnr) ?? NOTHING_CONFIRMED,
+    );
     this.vote = new StoredVote(resource.host.ports.votes, this, () =>
       resource.scheduler.contain(() => resource.host.actions.voteProgressed(this)),
     );

@@ -8,6 +8,7 @@ import { type NodeMask } from '../node-mask';
 import { type VotersReport } from './voters-report';
 import { type CopyRecord } from '../../metadata/copy-record';
 import { Scope } from '../scope';
+import { type PositionReport } from './position-report';
 
 /** A Primary has replaced one current UUID by the next, without the `weak` nodes. */
 export interface CreatedUuid {
@@ -57,10 +58,9 @@ export class Session {
   /** Our last P_VOTERS. */
   toldVoters: VotersReport | undefined;
 
-  /** Our last P_STAMP. */
-  toldStamp: { readonly given: number; readonly seen: number } | undefined;
-  /** The peer's last P_STAMP. */
-  reportedStamp: Session['toldStamp'];
+  /** Our last P_POSITION, and the peer's. */
+  toldPosition: PositionReport | undefined;
+  reportedPosition: PositionReport | undefined;
 
   /** The last P_COPY_RECORD that we have sent, and the peer's. */
   toldCopyRecord: CopyRecord | undefined;

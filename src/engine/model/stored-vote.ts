@@ -12,6 +12,12 @@ const RETRY = 1000;
 /** Milliseconds after which a store that has not ended counts as failed: as long as a peer waits for a write by default. */
 const PATIENCE = 42_000;
 
+/**
+ * Stands for a vote that was damaged, lost or restored. No disk has it, so the node waits until it has met every disk, or one with quorum.
+ * It differs from the all-ones bitmap UUID that peers send for "not in sync" in more than the lowest bit, which comparisons ignore.
+ */
+export const LOST_VOTE = 0xffff_ffff_ffff_fff0n;
+
 /** The device, as far as its vote needs it. */
 export interface VoteOwner {
   readonly resource: { readonly name: string; after(milliseconds: number, run: () => void): TimerHandle };
@@ -22,9 +28,8 @@ export interface VoteOwner {
 /** `voter`: its node has voted for its UUID in our membership, so it is no disk of a new resource, and none that was rolled back. */
 export type SeenDisk = 'blank' | 'voter' | 'other';
 
-const sameDecision = (a: Vote, b: Vote): boolean =>
+const sameVote = (a: Vote, b: Vote): boolean =>
   a.uuid === b.uuid && sameMembership(a.membership, b.membership);
-const sameVote = (a: Vote, b: Vote): boolean => sameDecision(a, b) && a.stamps === b.stamps;
 
 export class StoredVote {
   /** Its UUID has `doubtsAbsence` as the lowest bit. */
@@ -32,8 +37,8 @@ export class StoredVote {
   private durable: Vote;
   /** `failing`: the node must not vote, and stores keep being tried. */
   private stage: 'stored' | 'storing' | 'failing' = 'stored';
-  /** More than stamps has changed since the vote was last stored. */
-  private isDeciding = false;
+  /** Runs from the first change that is not stored, however many stores follow. */
+  private deadline: TimerHandle | undefined;
   private waiters: (() => void)[] = [];
   /** Nodes whose disks did not have the voted UUID, as a current or former one, when we last saw them. */
   unknownTo: NodeMask = NO_NODES;
@@ -68,12 +73,13 @@ export class StoredVote {
   get storedMembership(): Membership {
     return this.durable.membership;
   }
-  get stamps(): readonly number[] {
-    return this.wanted.stamps ?? [];
+  /** The vote's file was damaged, lost or restored, and no other vote has replaced it yet. */
+  get isLost(): boolean {
+    return this.uuid === LOST_VOTE;
   }
-  /** Whatever relies on the vote has to wait. Nothing waits for stamps. */
+  /** Whatever relies on the vote has to wait. */
   get isStoring(): boolean {
-    return this.stage === 'storing' && this.isDeciding;
+    return this.stage === 'storing';
   }
   /** The host's storage fails or hangs. Nothing waits for it: the node has neither quorum nor peers until it works again. */
   get isFailing(): boolean {
@@ -94,10 +100,6 @@ export class StoredVote {
     this.want({ ...this.wanted, membership });
   }
 
-  setStamps(stamps: readonly number[]): void {
-    this.want({ ...this.wanted, stamps });
-  }
-
   /** Records whether a disk may have the voted UUID. A blank one may have been resynced and replaced again since we last saw it. */
   noteSeen(node: number, mayKnowIt: boolean, mayBeNew: boolean, kind: SeenDisk): void {
     this.seenAs.set(node, kind);
@@ -114,35 +116,27 @@ export class StoredVote {
   }
 
   private want(vote: Vote): void {
-    this.isDeciding ||= !sameDecision(vote, this.wanted);
     this.wanted = vote;
     if (this.port === undefined) this.durable = vote;
     else if (this.stage === 'stored' && !sameVote(vote, this.durable)) {
       this.stage = 'storing';
+      this.deadline = this.owner.resource.after(PATIENCE, () => this.enter('failing'));
       this.store(this.port);
     }
   }
   private store(port: StoredVotes): void {
     const { owner, wanted } = this;
-    // Stamps alone are not worth the node's vote.
-    const watch = (): TimerHandle =>
-      owner.resource.after(PATIENCE, () => {
-        if (this.isDeciding) this.enter('failing');
-        else if (!owner.unregistered) timer = watch();
-      });
-    let timer = watch();
     port.store(owner.resource.name, owner.vnr, wanted, (isStored) => {
-      timer.cancel();
       if (isStored) this.durable = wanted;
       else owner.resource.after(RETRY, () => owner.unregistered || this.store(port));
       if (isStored && !sameVote(wanted, this.wanted)) this.store(port);
-      else if (isStored || this.isDeciding) this.enter(isStored ? 'stored' : 'failing');
+      else this.enter(isStored ? 'stored' : 'failing');
     });
   }
   private enter(stage: 'stored' | 'failing'): void {
     if (stage === this.stage) return;
     this.stage = stage;
-    if (stage === 'stored') this.isDeciding = false;
+    this.deadline?.cancel();
     if (!this.owner.unregistered) this.onProgress();
     for (const waiter of this.waiters.splice(0)) this.whenStored(waiter);
   }

@@ -16,11 +16,13 @@ import { whenAll } from '../when-all';
 import { storeVote } from '../uuid/store-vote';
 import { followMembership } from '../uuid/change-membership';
 import { followServedSize } from '../size/persist-size';
-import { followStamps } from '../uuid/stamps';
+import { followPositions } from '../uuid/advance-position';
+import { noteContact } from '../state/since-boot';
 
 /** Steps 9 to 12 of engine.md 2.2. */
 export function afterCommit(change: StateChange): void {
   const { resource } = change;
+  noteContact(change);
   needUuidForAbsentDisks(resource);
   updateExposedUuids(change);
   resource.devices.forEach(followServedSize);
@@ -34,7 +36,7 @@ export function afterCommit(change: StateChange): void {
   afterDeferred(resource, () => awaitStoredUuids(resource));
   afterDeferred(resource, () => runDeferred(change));
   resource.devices.forEach(followMembership);
-  afterDeferred(resource, () => resource.devices.forEach(followStamps));
+  afterDeferred(resource, () => resource.devices.forEach(followPositions));
   wakeStateWaiters(resource);
 }
 

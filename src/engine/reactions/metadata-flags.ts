@@ -48,8 +48,12 @@ export function updateMetadataFlags(change: StateChange): void {
 }
 
 /** Without quorum we cannot know that an absent peer stays Outdated (sanitize.ts). */
-const isForgotten = ({ device, new: { disk, haveQuorum } }: DeviceChange, peer: PeerDeviceChange): boolean =>
+const isForgotten = (
+  { device, new: { disk, haveQuorum, quorum } }: DeviceChange,
+  peer: PeerDeviceChange,
+): boolean =>
   !haveQuorum &&
+  !quorum &&
   disk > DiskState.Negotiating &&
   peer.new.repl === ReplicationState.Off &&
   device.resource.options.quorum !== 'all';

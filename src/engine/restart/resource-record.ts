@@ -40,6 +40,8 @@ export interface ResourceRecord {
   readonly votes?: readonly number[];
   /** Of `Resource.leftDisks`, those that the snapshot does not account for. */
   readonly leftDisks?: readonly number[];
+  /** Absent in the records of udrbd 0.3. */
+  readonly sinceBoot?: Resource['sinceBoot'];
   /** The peers' disks (node id/volume) that were attached anew while an earlier daemon tried to resume from this record. */
   readonly attachedAnew?: readonly string[];
   /** Why an earlier daemon that tried to resume from this record found that the data may have changed. */
@@ -81,6 +83,7 @@ export const recordOf = (resource: Resource): ResourceRecord => ({
   volumes: resource.devices.map(volumeRecord),
   primaries: resource.connections.filter(isOrWasPrimary).map(({ peerNodeId }) => peerNodeId),
   votes: votesOf(resource),
+  sinceBoot: resource.sinceBoot,
   leftDisks: nodesIn(resource.leftDisks).filter((node) => resource.connectionTo(node) === undefined),
 });
 

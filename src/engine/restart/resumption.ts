@@ -31,6 +31,7 @@ import {
 } from './resource-record';
 import { SameData } from './same-data';
 import { connectSteps, diskSteps, objectSteps, requestStep, runSteps } from './set-up';
+import { recallSinceBoot } from '../state/since-boot';
 
 /** Milliseconds that I/O waits for peers that it could do without: with them, writes are replicated and need no resync. */
 const PEER_WAIT = 3_000;
@@ -112,6 +113,7 @@ export class Resumption {
     done: (refusals: readonly string[]) => void,
   ): void {
     const { host, record, resource } = this;
+    if (resource !== undefined) recallSinceBoot(resource, record.sinceBoot ?? 'confirmed');
     // Before the attach: a deleted disk may be newer than ours.
     if (resource !== undefined) recallLeftDisks(resource, record);
     runSteps(host, diskSteps(host, record.snapshot, bitmaps), (refusals) =>

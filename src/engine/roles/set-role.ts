@@ -28,6 +28,8 @@ import { newCurrentUuid } from '../uuid/new-current-uuid';
 import { whenAll } from '../when-all';
 import { fenceAll, type IsFenced } from './fencing';
 import { forceConfiguredVoters } from '../uuid/change-membership';
+import { confirmStoredState } from '../state/since-boot';
+import { forgetPositions } from '../uuid/disk-record';
 
 export interface RoleOptions {
   readonly force: boolean;
@@ -144,7 +146,10 @@ class RoleChange {
     if (remedy === undefined || this.remedies.has(remedy)) return this.done(code, infoTexts);
     this.remedies.add(remedy);
     if (remedy === 'fence') return this.fence();
-    if (remedy === 'outdate-peers') this.resource.devices.forEach(forceConfiguredVoters);
+    if (remedy === 'outdate-peers') {
+      confirmStoredState(this.resource);
+      this.resource.devices.forEach(forceConfiguredVoters);
+    }
     if (remedy === 'ignore-openers') logLine(this.resource, 'info', 'forced demotion');
     if (remedy !== 'wait-for-primary') return this.attempt();
     this.tries = 0;
@@ -193,6 +198,7 @@ function forceUpToDate(device: Device): void {
   const { disk } = device.next;
   if (disk < DiskState.Inconsistent || disk >= DiskState.UpToDate) return;
   if (device.peerDevices.some((peer) => peer.next.pdsk === DiskState.UpToDate)) return;
+  if (disk === DiskState.Inconsistent) forgetPositions(device);
   raiseDisk(device, 'operator');
   for (const peer of device.peerDevices)
     if (isSyncTarget(peer.now.repl)) peer.connection.next.cstate = ConnectionState.TearDown;

@@ -34,7 +34,8 @@ import { hasNode, NO_NODES, nodeBit, type NodeMask, nodesIn } from '../node-mask
 import { peerDeviceOptions } from '../options';
 import { noteVerifyAlgorithm } from '../state/peer-reports';
 import { repeatVoters, sendVoters } from './tell-voters';
-import { repeatStampAndCopyRecord, sendCopyRecord, sendStamp } from './tell-stamp';
+import { repeatCopyRecord, sendCopyRecord } from './tell-copy-record';
+import { repeatPosition, sendPosition } from './tell-position';
 
 const DEFAULTS = peerDeviceOptions({});
 
@@ -216,7 +217,7 @@ export function sendUuids(peerDevice: PeerDevice, extra: bigint, weak?: NodeMask
   const { device, connection } = peerDevice;
   if (connection.capabilities.speaks84)
     return device.resource.host.actions.drbd84.sendUuids(peerDevice, extra);
-  sendStamp(peerDevice);
+  sendPosition(peerDevice);
   sendCopyRecord(peerDevice);
   const superblock = announcedBacking(device)?.superblock;
   if (superblock === undefined) {
@@ -353,6 +354,7 @@ export function announceVolume(peerDevice: PeerDevice): void {
   if (peerDevice.connection.now.cstate !== ConnectionState.Connected) return;
   // These are sent only when they change, and a peer without the volume has skipped them.
   repeatVoters(peerDevice);
-  repeatStampAndCopyRecord(peerDevice);
+  repeatPosition(peerDevice);
+  repeatCopyRecord(peerDevice);
   sendInitialParameters(peerDevice);
 }

@@ -12,7 +12,7 @@ import {
 } from '../facts/derived';
 import { distantNodes, settleFarPrimaries } from '../facts/far-primaries';
 import { mayHaveBecomeUpToDate } from '../facts/absent-disk';
-import { computeQuorum } from '../facts/quorum-view';
+import { awaitsFirstPeer, computeQuorum } from '../facts/quorum-view';
 import { becomes, ceases, goes, goesFrom } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { reportsUuid } from '../model/lineage';
@@ -141,6 +141,11 @@ function settleQuorum(node: OpenDeviceChange, notes: TransactionNotes, options: 
     notes.log(device, 'Would lose quorum, but using tiebreaker logic to keep');
   node.new.byTiebreaker = decision.byTiebreaker;
   node.new.haveQuorum = decision.have || !device.resource.usesQuorum;
+  // What the meta-data say of the absent disks stays, and counts once a peer has connected.
+  if ((decision.have || device.restoreQuorum) && awaitsFirstPeer(node, 'new')) {
+    node.new.haveQuorum = false;
+    return;
+  }
   if (decision.have) return;
   if (!device.resource.usesQuorum) {
     if (node.old.quorum) notes.log(device, 'Would have lost quorum (not enforced, quorum disabled)');

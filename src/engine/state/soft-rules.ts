@@ -13,7 +13,7 @@ import {
   isPromotion,
   isSyncTarget,
 } from '../facts/derived';
-import { computeQuorum } from '../facts/quorum-view';
+import { ALONE_SINCE_BOOT, awaitsFirstPeer, computeQuorum } from '../facts/quorum-view';
 import { becomes, ceases, goes } from '../facts/transitions';
 import { type ChangeOptions } from '../model/change-options';
 import { withoutPrimaryBit } from '../model/lineage';
@@ -99,7 +99,8 @@ function dataRules(change: StateChange, node: DeviceChange, options: ChangeOptio
     change.new.yieldsTo === NO_NODES &&
     !node.new.haveQuorum
   ) {
-    const { text } = computeQuorum(node, 'new', options);
+    const { text: why, have } = computeQuorum(node, 'new', options);
+    const text = (have || node.device.restoreQuorum) && awaitsFirstPeer(node, 'new') ? ALONE_SINCE_BOOT : why;
     if (text !== '') options.infoTexts?.push(text);
     return StateCode.NoQuorum;
   }

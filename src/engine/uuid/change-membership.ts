@@ -12,6 +12,7 @@ import {
   sameMembership,
   sameVoters,
   type Voters,
+  wasForcedWithout,
 } from '../../contract/membership';
 import { isMembershipConfirmed, isMembershipForeign, leadsChanges, nextVoters } from '../facts/next-voters';
 import { configuredVoters, isConnectedPeer, membershipWith } from '../facts/voters';
@@ -45,6 +46,18 @@ export function dropForeignMembership(device: Device): void {
   if (!isMembershipForeign(device)) return;
   setMembership(device, NO_MEMBERSHIP);
   afterDeferred(device.resource, () => reviewMembership(device));
+}
+
+/**
+ * Called in a handshake by which the peer's data replace ours. A list that was forced for our data goes with them, or its version would
+ * outrank the peer's. True: the nodes must not connect before the peer's list is stored here.
+ */
+export function dropForcedMembership({ device, votersReport, peerNodeId, session }: PeerDevice): boolean {
+  const { vote, resource } = device;
+  if (votersReport === undefined || !resource.usesQuorum) return false;
+  const isOurs = (list: Membership): boolean => wasForcedWithout(list, votersReport.membership, peerNodeId);
+  if (isOurs(vote.membership)) setMembership(device, votersReport.membership);
+  return isOurs(session.toldVoters?.membership ?? NO_MEMBERSHIP);
 }
 
 /** Part of every commit: stores what that commit has counted by. */

@@ -7,7 +7,7 @@ import { type CopyRecord } from '../../metadata/copy-record';
 import { outOfSyncBits } from '../model/meta-data';
 import { type Device, type PeerDevice, wantsBitmap } from '../model/objects';
 import { type SectorRange } from '../sector-range';
-import { sendCopyRecord } from '../send/tell-stamp';
+import { sendCopyRecord } from '../send/tell-copy-record';
 import { wakeStateWaiters } from '../model/waiters';
 
 function setRecord(device: Device, record: CopyRecord | undefined): void {
@@ -21,9 +21,9 @@ function setRecord(device: Device, record: CopyRecord | undefined): void {
 
 /** Called when we begin a resync as its target. In the first resync of a cluster there is only one good disk. */
 export function noteCopying(source: PeerDevice): void {
-  const { device, peerNodeId, resource, uuids } = source;
+  const { device, peerNodeId, uuids } = source;
   const { backing, peerDevices } = device;
-  if (backing === undefined || resource.host.settings.usesStamps !== true) return;
+  if (backing === undefined) return;
   const mayHaveOwnData = (peer: PeerDevice): boolean =>
     peer !== source &&
     wantsBitmap(peer) &&

@@ -36,6 +36,7 @@ import {
   takeBackIfReplaced,
   takeUuidsToAnnounce,
 } from './unused-uuids';
+import { beginPosition } from './disk-record';
 
 /** `settled`: the UUIDs are on disk and announced, or none were needed. */
 type Settled = (settled: boolean) => void;
@@ -101,6 +102,7 @@ function beginOnDisk(device: Device, onRotated: () => void, done: Settled): void
   noteNewCurrentUuid(device);
   noteMayLackWrites(device, false);
   setCurrentUuid(device, ports.random.u64());
+  beginPosition(device, superblock.currentUuid);
   noteUnusedOnDisk(device, before.currentUuid);
   const stored = device.newUuid.store();
   syncMetadata(device, (error) => {

@@ -29,6 +29,7 @@ import {
   setCurrentUuid,
 } from './stored-uuids';
 import { storeVote } from './store-vote';
+import { beginPosition } from './disk-record';
 
 /** A peer that resyncs us, or is about to. We take its UUID when that resync ends. */
 const isSource = ({ now: { repl } }: PeerDevice): boolean =>
@@ -62,6 +63,7 @@ export function receiveNewCurrent(peerDevice: PeerDevice, uuid: bigint, weak: No
   if (!device.peerDevices.some((peer) => !hasNode(got, peer.peerNodeId) && hasBitsOnEitherSide(peer)))
     noteMayLackWrites(device, false);
   setCurrentUuid(device, uuid);
+  beginPosition(device, uuid);
   // We may be resynced to an older UUID before we have all data of this one; the history must identify it as older.
   if (device.now.disk === DiskState.Inconsistent && peerDevice.uuids) pushHistoryOf(device, peerDevice.uuids);
   pushHistory(device, previous);

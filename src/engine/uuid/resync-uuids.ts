@@ -23,7 +23,8 @@ import {
 } from './stored-uuids';
 import { uuidAt } from './uuid-entries';
 import { logOwnUuids } from './uuid-log';
-import { exchangesStamps } from '../facts/set-back';
+import { exchangesPositions } from '../facts/positions';
+import { noteResynced } from './disk-record';
 
 /**
  * Before the transaction that makes us SyncTarget: a new disk takes the source's bitmap UUID for us, so that an
@@ -91,6 +92,7 @@ export function finishResyncAsTarget(peerDevice: PeerDevice): NodeMask {
   if (leavesUuid && targetRunOf(peerDevice)?.isSourceCrashedPrimary !== true) forgetCrash(device);
   if (isForgottenAncestor(peerDevice, superblock.currentUuid)) rememberCurrent(device);
   setCurrentUuid(device, uuids.currentUuid);
+  noteResynced(peerDevice);
   // For a resync from another source this is the starting UUID: nodes that miss that resync stay at it.
   for (const other of device.peerDevices)
     if (other !== peerDevice) other.known.rsStartUuid = superblock.currentUuid;
@@ -133,7 +135,7 @@ function isForgottenAncestor(source: PeerDevice, uuid: bigint): boolean {
   // By the meta-data, since `down` may have deleted that peer already.
   const mayBeBasis = otherNodeSlots(device).some(([node]) => hasBasis(device, node));
   // Any disk may be restored from a snapshot that has it.
-  const mayReturn = mayBeBasis || exchangesStamps(source) || device.peerDevices.some(mayHaveIt);
+  const mayReturn = mayBeBasis || exchangesPositions(source) || device.peerDevices.some(mayHaveIt);
   if (!mayReturn || device.peerDevices.some(namesIt)) return false;
   if (uuid === UUID_JUST_CREATED || reportsUuid(source, uuid)) return false;
   return hasNewerUuidThan(source, uuid) || precedesExposed(device, uuid);

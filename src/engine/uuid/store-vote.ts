@@ -8,8 +8,11 @@ import { type Device, type PeerDevice } from '../model/objects';
 import { answerIfReady } from '../twopc/participant';
 import { logLine } from '../model/object-log';
 import { dropForeignMembership, reviewMembership } from './change-membership';
-import { type SeenDisk } from '../model/stored-vote';
+import { LOST_VOTE, type SeenDisk } from '../model/stored-vote';
 import { UUID_JUST_CREATED } from '../../metadata/superblock-flags';
+import { newestSet } from '../../contract/membership';
+import { diskRecordOf } from '../facts/positions';
+import { recordVote } from './disk-record';
 
 /** Writes, confirmations of a new current UUID and replies in two-phase commits wait until the vote is stored. */
 export function storeVote(device: Device): void {
@@ -22,6 +25,17 @@ export function storeVote(device: Device): void {
     });
   dropForeignMembership(device);
   store(device, uuidToVoteFor(device));
+}
+
+/** At the attach. The disk remembers a later membership than the vote, so the votes directory was lost or restored. */
+export function noticeLostVote(device: Device): void {
+  const { resource, vote } = device;
+  const votedVersion = diskRecordOf(device)?.votedVersion ?? 0;
+  if (!resource.usesQuorum || votedVersion <= newestSet(vote.membership).version || vote.isLost) return;
+  const text =
+    'The stored vote is missing or older than this disk: waiting for all disks, or one with quorum.';
+  logLine(device, 'warning', text);
+  vote.set(LOST_VOTE, true);
 }
 
 /** `unused` was withdrawn in favour of our disk's UUID. A vote for it would refuse a diskless Primary that does not know it. */
@@ -47,6 +61,7 @@ export function voteProgressed(device: Device): void {
   }
   refreshDerivedState(resource, 'vote');
   reviewMembership(device);
+  recordVote(device);
   actions.newCurrentUuidSettled(device);
   if (resource.twopc.remote !== undefined) answerIfReady(resource.twopc.remote);
 }

@@ -20,8 +20,6 @@ export interface Vote {
   readonly minor: number;
   readonly uuid: bigint;
   readonly membership: Membership;
-  /** By node id: how far each disk had got (metadata/stamps.ts). */
-  readonly stamps?: readonly number[] | undefined;
   /** Milliseconds since 1970 at which the volume was taken down with no disk that is older than the vote. */
   readonly releasedAt?: number | undefined;
   /** The backing disk at that time. */
@@ -49,6 +47,11 @@ export function stemOf(resource: string): string {
 export const volumeFileStem = (resource: string, volume: number): string => `${stemOf(resource)}${volume}`;
 export const voteFileName = (resource: string, volume: number): string =>
   volumeFileStem(resource, volume) + VOTE_SUFFIX;
+
+/** The position lies beside the vote in a file of its own, since it changes every second and must not delay a vote. */
+export const POSITION_SUFFIX = '.position';
+export const positionFileOf = (voteFile: string): string =>
+  voteFile.slice(0, -VOTE_SUFFIX.length) + POSITION_SUFFIX;
 
 /** The lowest bit is a flag in both. */
 export const isVoteFor = (vote: Vote, uuid: bigint): boolean => (vote.uuid | 1n) === (uuid | 1n);
@@ -87,15 +90,15 @@ function parseMembership(origin: unknown, voters: readonly Record<string, unknow
 /** Undefined if the text is damaged, or is not that of the file with this name. */
 export function parseVote(name: string, text: string): Vote | undefined {
   try {
-    const { resource, volume, minor, uuid, releasedAt, disk, origin, voters, stamps } = JSON.parse(text);
+    const { resource, volume, minor, uuid, releasedAt, disk, origin, voters } = JSON.parse(text);
     const isValid =
       [resource, disk ?? ''].every((one) => typeof one === 'string') &&
-      [volume, minor, releasedAt ?? 0, ...(stamps ?? [])].every(Number.isSafeInteger) &&
+      [volume, minor, releasedAt ?? 0].every(Number.isSafeInteger) &&
       isHex64(uuid) &&
       name === voteFileName(resource, volume);
     const membership = origin === undefined ? NO_MEMBERSHIP : parseMembership(origin, voters);
     return isValid
-      ? { resource, volume, minor, uuid: fromHex64(uuid), membership, stamps, releasedAt, disk }
+      ? { resource, volume, minor, uuid: fromHex64(uuid), membership, releasedAt, disk }
       : undefined;
   } catch {
     return undefined;
@@ -139,7 +142,7 @@ function readVotes(folder: string): (readonly [file: string, vote: Vote])[] {
 export function removeVotes(folder: string, isMeant: (vote: Vote) => boolean): void {
   for (const [file, vote] of readVotes(folder))
     try {
-      if (isMeant(vote)) fs.rmSync(file);
+      if (isMeant(vote)) for (const name of [positionFileOf(file), file]) fs.rmSync(name, { force: true });
     } catch {
       continue;
     }

@@ -8,6 +8,9 @@ function checkAgreed(what: string, values: readonly unknown[]): void {
     throw new Violation(`${what} differ in a healthy cluster: ${values.join(', ')}`);
 }
 
+export const hasRequestsUnderWay = ({ nodes }: Cluster): boolean =>
+  nodes.some((node) => node.peers.some((peer) => node.viewOf(peer)?.underWay.some((one) => one !== 0)));
+
 export function checkSettled(cluster: Cluster): void {
   const disks = replicas(cluster);
   for (const node of cluster.nodes)

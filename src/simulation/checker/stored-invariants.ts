@@ -15,7 +15,6 @@ import { type ManagedNode } from '../managed/managed-node';
 import { missingBy, type When, type Write } from './ledger';
 import { sectorBytes, sectorsPerBlock } from './tagged-sectors';
 import { resourceName } from '../cluster/requests';
-import { isKnownAsSetBack } from './stored-stamps';
 import { isDay0 } from '../../engine/facts/node-data';
 
 /** One disk, as a power cut would leave it. */
@@ -52,7 +51,7 @@ export function brokenBy(
     const asAcknowledged = disks.map((disk) =>
       isLost && excused.includes(disk.node) ? { ...disk, hasWrite: true } : disk,
     );
-    for (const behind of lacking.filter(({ node }) => !isKnownAsSetBack(node, write.volume))) {
+    for (const behind of lacking) {
       const wrong =
         takenForCurrent(primary, behind, asAcknowledged, isFlushed ? write.volume : undefined) ??
         uncovered(behind, disks, write, when);
@@ -204,7 +203,7 @@ function blindVoters(
   const blind = membersOf(primary).filter((node) => {
     const heard = node.machine.votes.recall(resourceName, volume).uuid;
     // A node's disk may fail, and then its stored vote decides alone.
-    return !isKnownAsSetBack(node, volume) && !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
+    return !knowsBetter(node, behind, heard > 1n ? [] : disks, heard);
   });
   // A tiebreaker that is getting a disk stays a tiebreaker until the membership has changed.
   const { sets } = behind.node.machine.votes.recall(resourceName, volume).membership;
@@ -220,7 +219,7 @@ function blindVoters(
 /** This disk has just become UpToDate. */
 export function brokenByRaising(raised: ManagedNode): string | undefined {
   const write = missingBy(raised.cluster.ledger.lacksOn(raised)).find((one) => one.volume === 0);
-  if (write === undefined || isKnownAsSetBack(raised, 0)) return undefined;
+  if (write === undefined) return undefined;
   const disks = storedDisks(raised, write, 'stored');
   const behind = disks.find(({ node }) => node === raised);
   const { superblock } = raised.device?.backing ?? {};

@@ -44,10 +44,6 @@ export interface Layout {
   readonly mayLose?: readonly number[];
   /** A managed cluster is also held to managed/availability.ts. */
   readonly promisesAvailability?: boolean;
-  /** As in drbdd, a Primary waits a moment for a peer that may only be restarting. */
-  readonly awaitsRestarts?: boolean;
-  /** Disks that were set back are detected, as in drbdd. */
-  readonly usesStamps?: boolean;
   /** No node is promoted while a Primary that it has lost is still running, as where an administrator decides. */
   readonly awaitsPrimary?: boolean;
   /** Default: 1. */

@@ -192,15 +192,13 @@ export abstract class Node {
       if (!this.tolerates(fault))
         throw new Violation(`a peer broke the protocol (${fault.kind}): ${logPrefix(fault.on)}${fault.text}`);
     };
-    const { wire: protocolMax, awaitsRestarts, usesStamps } = this.cluster.layout;
-    const onPeerAway = awaitsRestarts === true ? awaitPeer : undefined;
+    const { wire: protocolMax } = this.cluster.layout;
     const settings = {
       nodeName: this.name,
       protocolMax,
       exportListener,
       onPeerFault,
-      onPeerAway,
-      usesStamps,
+      onPeerAway: awaitPeer,
     };
     this.machine.input(() => (this.engine = new EngineView(createHost(ports, settings))));
   }

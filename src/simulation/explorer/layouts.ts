@@ -60,7 +60,7 @@ export const layouts: ReadonlyMap<string, readonly string[]> = new Map(
   Object.entries(SHAPES).flatMap(([name, shape]) =>
     Object.entries(variantsOf(shape)).map(
       ([suffix, options]) =>
-        [name + suffix, [...options, ...nodesOf(shape), 'await-restarts', 'promise availability']] as const,
+        [name + suffix, [...options, ...nodesOf(shape), 'promise availability']] as const,
     ),
   ),
 );
@@ -78,7 +78,7 @@ export const allLayouts: ReadonlyMap<string, readonly string[]> = new Map([
 
 /** All but the nodes and the options of quorum. */
 const DETAILS =
-  /^(protocol|shared-secret|cram-hmac-alg|verify-alg|disk-timeout|socket-check-timeout|auto-promote|await-restarts|promise)\b/;
+  /^(protocol|shared-secret|cram-hmac-alg|verify-alg|disk-timeout|socket-check-timeout|auto-promote|promise)\b/;
 
 export const withoutDetails = (lines: readonly string[]): string[] =>
   lines.filter((line) => !DETAILS.test(line));

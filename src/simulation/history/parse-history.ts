@@ -86,8 +86,6 @@ function extraSetting(line: string): Partial<Layout> | undefined {
       changes: { when: words[0] === 'healthy' ? 'healthy' : 'degraded', byInit: words[1] === 'init' },
     };
   if (line === 'no-take-over') return { awaitsPrimary: true };
-  if (line === 'stamps') return { usesStamps: true };
-  if (line === 'await-restarts') return { awaitsRestarts: true };
   if (/^(luck|volumes|slots|blocks|wire) \d+$/.test(line)) return { [String(name)]: Number(words[0]) };
   return name === 'load' ? { load: loadOf(words) } : undefined;
 }

@@ -96,7 +96,9 @@ export class ConfigFiles {
     else next.set(node.index, edit === 'toggle' ? wanted.get(node.index) !== true : edit === 'join-disk');
     const isReady =
       this.cluster.layout.changes?.when === 'healthy' ? this.isHealthy : this.keepsQuorum(wanted, next);
-    return next.size >= 3 && disksIn(next) >= 2 && isReady ? next : undefined;
+    // By hand a node may join at any time: it is a learner first.
+    const joinsByHand = this.cluster.layout.changes?.when === 'degraded' && edit === 'join-disk';
+    return next.size >= 3 && disksIn(next) >= 2 && (isReady || joinsByHand) ? next : undefined;
   }
   /** A node that leaves or loses its disk is adjusted first, and one that joins or gets a disk last. */
   edit(node: ManagedNode, edit: Edit): boolean {

@@ -21,6 +21,8 @@ import { Promoter } from './promoter';
 import { areaOf, deviceBlocks, newLedger, UNTOUCHED_BLOCKS, type Write } from './write-ledger';
 import { brokenBy, brokenByRaising } from '../checker/stored-invariants';
 import { ConfigFiles } from './config-files';
+import { Restores } from './restores';
+import { overwritesLastCopy } from '../checker/last-copy';
 
 /** Milliseconds, one way, of a link with protocol A or B: these are chosen for distance. */
 const ASYNCHRONOUS_LAG = 10;
@@ -38,6 +40,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   readonly manager = new Promoter(this);
   readonly availability = new Availability(this);
   readonly files = new ConfigFiles(this);
+  readonly restores = new Restores(this);
   readonly fenceAgent: FenceAgent;
   /** The first of each kind. */
   readonly findings: Finding[] = [];
@@ -146,6 +149,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     const cacheLosses = ({ disks }: ManagedNode): number => disks[write.volume]?.medium.cacheLosses ?? 0;
     const before = this.nodes.map(cacheLosses);
     this.copies.began(node, write);
+    this.restores.writeIssued(write);
     return () => {
       if (!this.copies.completed(write) && !isAsynchronous(this.layout))
         this.report(
@@ -154,6 +158,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
         );
       this.completedWrites++;
       this.ledger.completed(write);
+      this.restores.writeCompleted(node, write);
       if (this.nodesWithDisks.some((one) => !one.holds(write, 'now'))) this.partialWrites++;
       this.checkStored(
         node,
@@ -173,8 +178,12 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     for (const other of this.nodes) if (other !== node) other.application.read('stale-read');
   }
 
+  private get keepsInvariants(): boolean {
+    return !isAsynchronous(this.layout) && !this.restores.isUnsettled;
+  }
+
   private checkStored(node: ManagedNode, write: Write, excused: readonly ManagedNode[] | 'flushed'): void {
-    const broken = isAsynchronous(this.layout) ? undefined : brokenBy(node, write, excused);
+    const broken = !this.keepsInvariants ? undefined : brokenBy(node, write, excused);
     if (broken !== undefined) this.report('broken-invariant', broken);
   }
 
@@ -182,7 +191,7 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     const isRaised = node.diskIsUpToDate && !this.upToDate.has(node);
     if (node.diskIsUpToDate) this.upToDate.add(node);
     else this.upToDate.delete(node);
-    const broken = isRaised && !isAsynchronous(this.layout) ? brokenByRaising(node) : undefined;
+    const broken = isRaised && this.keepsInvariants ? brokenByRaising(node) : undefined;
     if (broken !== undefined) this.report('broken-invariant', broken);
   }
 
@@ -240,6 +249,9 @@ export class ManagedCluster extends Cluster<ManagedNode> {
   private readLog(node: ManagedNode, line: string): void {
     this.watcher?.logged(node, line);
     const { scatter, cold } = this.layout.load ?? DEFAULT_LOAD;
+    const isTarget = line.includes('Began resync as SyncTarget') && !isAsynchronous(this.layout);
+    const overwritten = isTarget ? overwritesLastCopy(node) : undefined;
+    if (overwritten !== undefined) this.report('lost-write', overwritten);
     if (/Split-Brain detected.*unresolved|Unrelated data/.test(line))
       this.report('split-brain', `${node.letter} logs: ${line}`);
     // The last user has gone when such a demotion begins, and the next one waits.

@@ -23,7 +23,7 @@ import { type ManagedNode } from './managed-node';
 import { crash, reload } from './restart';
 import { memberSteps } from './member-steps';
 import { migrationSteps } from './migration-steps';
-import { snapshotSteps } from './snapshot-steps';
+import { restoreSteps } from './restores';
 import { mishapSteps } from './disk-mishaps';
 
 /** The application is stopped first. What a refusal leaves half done is adjusted. */
@@ -139,7 +139,7 @@ export const managedSteps: Steps<ManagedCluster> = {
   ...commonSteps,
   ...memberSteps,
   ...migrationSteps,
-  ...snapshotSteps,
+  ...restoreSteps,
   ...mishapSteps,
   ...onHost<ManagedCluster>({
     reload: ifIdle(reload),

@@ -160,7 +160,7 @@ export const memberSteps: Steps<ManagedCluster> = onHost<ManagedCluster>({
   },
   reinstall: (node) => {
     if (!canReinstall(node)) return false;
-    node.machine.votes.clear();
+    node.cluster.restores.loseVotes(node);
     return giveBlankDisks(node);
   },
 });

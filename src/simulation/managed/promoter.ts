@@ -37,7 +37,8 @@ const runsElsewhere = ({ cluster, layout, peers }: ManagedNode): boolean =>
   peers.some(({ alive, application }) => alive && (application.isOpen || application.isStarting));
 
 const isTooRisky = (node: ManagedNode): boolean =>
-  node.cluster.layout.isCareful === true && !isSafeToPromote(node);
+  (node.cluster.layout.isCareful === true && !isSafeToPromote(node)) ||
+  node.cluster.restores.cannotKnow(node);
 
 export class Promoter {
   /** False while an operator has taken over. */

@@ -6,7 +6,7 @@ import { complaints, hasThrottledResync } from './health';
 import { type ManagedCluster } from './managed-cluster';
 import { type ManagedNode } from './managed-node';
 import { possibleRepairs } from './choices';
-import { checkSettled } from '../checker/check-settled';
+import { checkSettled, hasRequestsUnderWay } from '../checker/check-settled';
 import { isHealthy } from '../checker/health';
 import { REMEDIES } from './administrator';
 import { hasHangingDisk, letPass, type Moment, runUntilQuiet } from './pass-time';
@@ -82,6 +82,11 @@ export function settle(cluster: ManagedCluster, atPacket?: (moment: Moment) => v
   }
   if (!isRepaired(cluster)) return;
   compareDisks(cluster, cluster.ledger, (kind, text) => cluster.report(kind, text));
-  if (cluster.throttle === undefined) checkSettled(cluster);
+  if (cluster.throttle === undefined) {
+    // The repair of bad blocks changes no status. A counter that has leaked is still there afterwards.
+    cluster.world.runUntil(() => !hasRequestsUnderWay(cluster), cluster.patience, 50);
+    checkSettled(cluster);
+  }
+  cluster.restores.settled();
   for (const node of cluster.nodes) node.needsFullSync = node.wasAway = false;
 }

@@ -44,7 +44,7 @@ function unheardResyncEnd({ nodes }: ManagedCluster, random: RandomStream): stri
 const CLASSIC: World = {
   layouts: ANY,
   verbs: ['switch-over', 'switch-over', 'set', 'force-detach', 'grow-all'],
-  task: unheardResyncEnd,
+  tasks: [unheardResyncEnd],
   faults: ['stop-midway', 'power-off', 'unplug'],
   settings: (_, random) => drawClassic(random),
 };
@@ -63,7 +63,7 @@ const OF_DISKS = ['fail', 'pull', 'refuse-writes', 'hang', 'fail-sometimes', 'de
 const FULL_SYNCS = ['invalidate', 'invalidate-remote', 'replace', 'remove', 'verify'];
 
 export const CLASSIC_WORLDS: Readonly<Record<string, World>> = {
-  defaults: CLASSIC,
+  defaults: { ...CLASSIC, mixesWith: ['outages', 'snapshots', 'mishaps'] },
   drbd84: {
     ...CLASSIC,
     layouts: TWO,
@@ -73,9 +73,12 @@ export const CLASSIC_WORLDS: Readonly<Record<string, World>> = {
   },
   congestion: {
     layouts: FEW,
+    mixesWith: ['outages'],
     verbs: ['narrow', 'narrow', 'narrow', 'switch-over'],
-    task: ({ nodes }, random) =>
-      sometimes(random, 0.1, ...nodes.map(({ letter }) => `set ${letter} on-congestion disconnect,`)),
+    tasks: [
+      ({ nodes }, random) =>
+        sometimes(random, 0.1, ...nodes.map(({ letter }) => `set ${letter} on-congestion disconnect,`)),
+    ],
     // A write at each change of the status would congest the link for ever.
     load: { eager: 0, burst: 40, later: 6 },
     settings: (_, random) => [

@@ -75,7 +75,7 @@ class Drawing {
       Array.from({ length: random.between(2, 4) }, () => random.pick(all));
     this.faults = [
       ...some(this.allowed(FAULTS)),
-      ...(world?.faults && random.chance(0.6) ? some(world.faults) : []),
+      ...(world?.faults?.length && random.chance(0.6) ? some(world.faults) : []),
     ];
     this.operations = some(this.allowed(OPERATIONS));
     this.pauses = some(this.kindsOfPauses());
@@ -131,9 +131,11 @@ class Drawing {
 
   play(): void {
     const { random } = this;
-    const task = this.world?.task?.(this.cluster, random) ?? [];
-    if (task.length === 0) this.worldStep(1);
-    else this.carryOut(task);
+    for (const draw of this.world?.tasks ?? [() => []]) {
+      const task = draw(this.cluster, random);
+      if (task.length === 0) this.worldStep(1);
+      else this.carryOut(task);
+    }
     const fitting = this.style === 'short-faults' ? [] : patternsWithin(this.left);
     const pattern =
       fitting.length > 0 && random.chance(this.stepsLeft > 3 ? 0.7 : 0.45) && random.pick(fitting);

@@ -5,7 +5,6 @@ import { type ManagedCluster } from '../managed/managed-cluster';
 import { type ManagedNode } from '../managed/managed-node';
 import { canReinstall, canSwapDisk } from '../managed/member-steps';
 import { canBeSecondPrimary, canReopen, canSwitchTo, canTakeOver } from '../managed/migration-steps';
-import { canSetBack } from '../managed/snapshot-steps';
 import { type RandomStream } from '../world/random-stream';
 
 const canDetach = (node: ManagedNode): boolean =>
@@ -22,7 +21,8 @@ const IS_POSSIBLE: Readonly<Record<string, (node: ManagedNode) => boolean>> = {
   reopen: canReopen,
   'swap-disk': canSwapDisk,
   reinstall: canReinstall,
-  'set-back': canSetBack,
+  restore: (node) => node.cluster.restores.canRestoreDisks(node),
+  'restore-disk': (node) => node.cluster.restores.canRestoreDisks(node),
   'mix-up': canMixUp,
   shorten: canShorten,
   damage: canDamage,

@@ -12,6 +12,8 @@ import { drawSplit } from './draw-split';
 import { type Limits, type Move, patternsWithin } from './patterns';
 import { shortenHistory } from './shorten-history';
 import { WORLDS } from './worlds';
+import { mixWorlds } from './mix-worlds';
+import { type World } from './world';
 
 /** Up to here a cluster has to heal by itself. Beyond, it only has to keep its data. */
 export const HEALS_WITHIN: Limits = { faults: 2, operations: 1 };
@@ -79,23 +81,28 @@ export function drawInWorld(
   options: SearchOptions,
   name: string,
   random: RandomStream,
-): { readonly layout: string; readonly lines: readonly string[]; readonly findings: readonly Finding[] } {
-  const world = WORLDS[name];
-  const layout = random.pick(world?.layouts ?? [...options.layouts.keys()]);
-  const ofWorld = ['promise data', 'stamps', ...(world?.settings(layout, random) ?? [])];
+): {
+  readonly layout: string;
+  readonly lines: readonly string[];
+  readonly findings: readonly Finding[];
+  readonly world: World;
+} {
+  const layout = random.pick(WORLDS[name]?.layouts ?? [...options.layouts.keys()]);
+  const { world, settings } = mixWorlds(name, options.worlds ?? [], layout, random);
+  const ofWorld = ['promise data', ...settings];
   const seed = random.u32() * 2 ** 20 + random.below(2 ** 20);
   const { lines, findings } = drawHistory([...(allLayouts.get(layout) ?? []), ...ofWorld], seed, {
     ...random.pick(options.limits),
     world,
   });
-  return { layout, lines: [...ofWorld, ...lines], findings };
+  return { layout, lines: [...ofWorld, ...lines], findings, world };
 }
 
 /** In a world a cluster has to keep its data. Unless an administrator looks after it, whether it heals is only counted. */
 function searchWorld(options: SearchOptions, name: string, random: RandomStream): Found | undefined {
-  const { layout, lines, findings } = drawInWorld(options, name, random);
+  const { layout, lines, findings, world } = drawInWorld(options, name, random);
   const limits = allLayouts.get(layout)?.includes('careful') === true ? HEALS_WITHIN : LONG;
-  const isByDesign = ({ kind }: Finding): boolean => WORLDS[name]?.tolerates?.includes(kind) === true;
+  const isByDesign = ({ kind }: Finding): boolean => world.tolerates?.includes(kind) === true;
   // Only an operator who gives up data ends a split brain.
   const isSplit = findings.some((one) => one.kind === 'split-brain' && isByDesign(one));
   const isTolerated = (finding: Finding): boolean =>

@@ -7,10 +7,12 @@ import { type RandomStream } from '../world/random-stream';
 export interface World {
   /** The names of those that it begins with. Default: those of `udrbd init` and LINSTOR with up to three disks. */
   readonly layouts?: readonly string[];
+  /** With `layouts`: the worlds that it can be mixed with. All worlds without `layouts` mix with each other. */
+  readonly mixesWith?: readonly string[];
   /** Steps that come in between, and do not count as operations. */
   readonly verbs: readonly string[];
-  /** What the administrator sets out to do first, step by step. Faults come in between. */
-  task?(cluster: ManagedCluster, random: RandomStream): string[];
+  /** What the administrator sets out to do first, one task after the other, step by step. Faults come in between. */
+  readonly tasks?: readonly ((cluster: ManagedCluster, random: RandomStream) => string[])[];
   /** Faults that it draws more often. */
   readonly faults?: readonly string[];
   /** Faults and operations that it never draws. */

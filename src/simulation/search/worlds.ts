@@ -5,6 +5,7 @@ import { type ManagedNode } from '../managed/managed-node';
 import { type RandomStream } from '../world/random-stream';
 import { CLASSIC_WORLDS } from './classic-worlds';
 import { type World } from './world';
+import { drawOutage } from './draw-outage';
 
 /** `ping-int` and `ping-timeout` of `udrbd init` and the Helm chart, of `init --manager pacemaker`, and of `--timeouts long`. */
 export const PINGS = [
@@ -108,25 +109,25 @@ function drawQuorum(layout: string, random: RandomStream): string[] {
 export const WORLDS: Readonly<Record<string, World>> = {
   members: {
     verbs: [...EDITS, 'join-disk', 'toggle'],
-    task: addHost,
+    tasks: [addHost],
     faults: ['unplug', 'isolate'],
     settings: withSpares,
   },
   migration: {
     verbs: ['second-primary', 'hand-over'],
-    task: migration,
+    tasks: [migration],
     faults: ['unplug', 'cut'],
     settings: (_, random) => ['allow-two-primaries yes', 'no-take-over', ...drawPings(random, 0.05)],
   },
   timeouts: {
     verbs: ['switch-over'],
-    task: lastLink,
+    tasks: [lastLink],
     faults: ['unplug', 'crash', 'half-reset'],
     settings: (_, random) => drawPings(random, 1),
   },
   growth: {
     verbs: ['grow-all', 'detach', 'detach', 'disconnect', 'switch-over'],
-    task: growth,
+    tasks: [growth],
     settings: () => [],
   },
   repairs: {
@@ -135,11 +136,12 @@ export const WORLDS: Readonly<Record<string, World>> = {
     settings: () => [],
   },
   snapshots: {
-    verbs: ['set-back', 'set-back', 'switch-over'],
-    task: (cluster, random) => [`snapshot ${random.pick(cluster.nodesWithDisks).letter}`],
+    verbs: ['restore', 'restore', 'restore-disk', 'switch-over'],
+    tasks: [(cluster, random) => [`snapshot ${random.pick(cluster.nodesWithDisks).letter}`]],
     faults: ['power-off'],
     settings: () => [],
   },
+  outages: { verbs: ['switch-over'], tasks: [drawOutage], faults: ['power-off'], settings: () => [] },
   mishaps: { verbs: ['mix-up', 'shorten', 'damage', 'switch-over'], settings: () => [] },
   moves: {
     verbs: ['switch-over', 'stall'],
@@ -154,7 +156,7 @@ export const WORLDS: Readonly<Record<string, World>> = {
   },
   options: {
     verbs: ['set', 'set', 'switch-over'],
-    task: contest,
+    tasks: [contest],
     faults: ['stop-midway'],
     settings: drawQuorum,
   },

@@ -23,14 +23,15 @@ export class RandomStream implements Random {
   private b: number;
   private c: number;
   private counter = 1;
+  private identities = 0;
 
   protected constructor(
-    private readonly identity: number,
-    private readonly identity2: number,
+    private readonly seed: number,
+    private readonly seed2: number,
   ) {
-    this.a = finish(mix(identity, 1));
-    this.b = finish(mix(identity2, 2));
-    this.c = finish(mix(identity ^ identity2, 3));
+    this.a = finish(mix(seed, 1));
+    this.b = finish(mix(seed2, 2));
+    this.c = finish(mix(seed ^ seed2, 3));
     for (let round = 0; round < 12; round++) this.u32();
   }
 
@@ -43,8 +44,8 @@ export class RandomStream implements Random {
 
   /** The same label gives the same stream, however much was drawn from this one before. */
   split(label: string): RandomStream {
-    let one = this.identity;
-    let two = this.identity2;
+    let one = this.seed;
+    let two = this.seed2;
     for (let i = 0; i < label.length; i++) {
       one = mix(one, label.charCodeAt(i));
       two = mix(two, label.charCodeAt(i) + 77);
@@ -68,6 +69,10 @@ export class RandomStream implements Random {
     return Math.floor((this.u32() / 4294967296) * limit);
   }
   /** Uniform in [0, 1). */
+  /** From a stream of its own, so that a new disk does not shift the draws of a history. */
+  identity(): number {
+    return this.split(`identity ${this.identities++}`).u32() || 1;
+  }
   fraction(): number {
     return this.u32() / 4294967296;
   }

@@ -9,7 +9,7 @@ const GOOD = 7;
 
 /** Three disks with GOOD in their first 200 blocks. No host is Primary. */
 function started(hasClient = false) {
-  const cluster = new RottingCluster(3, { disks: 3, hasClient, usesStamps: true });
+  const cluster = new RottingCluster(3, { disks: 3, hasClient });
   const { world } = cluster;
   const [a, b, c] = [cluster.host(0), cluster.host(1), cluster.host(2)];
   const opener = a.open(true);

@@ -127,7 +127,7 @@ class Play {
     }
     this.heal();
     for (const run of this.scrubs) run.cancel();
-    const last = this.startScrub(this.primary, true);
+    const last = this.startScrub(this.primary, true, this.diskToKeep);
     cluster.world.runUntil(() => last.end !== undefined, 120_000, 5);
     application.stop();
     cluster.world.run(3000);
@@ -144,7 +144,11 @@ class Play {
     const busy = last.all('busy');
     if (busy.length > 0)
       this.scrubs.push(
-        this.primary.scrub({ repair: true, ranges: busy.toSorted((a, b) => a.offset - b.offset) }),
+        this.primary.scrub({
+          repair: true,
+          keep: this.diskToKeep,
+          ranges: busy.toSorted((a, b) => a.offset - b.offset),
+        }),
       );
     count('busy ranges in the last scrub', busy.length);
     this.checkFindings();
@@ -187,8 +191,15 @@ class Play {
       victim.rot(block, random.below(8));
     }
   }
-  private startScrub(host: RottingHost, repair = this.random.chance(0.7)): ScrubRun {
-    const run = new ScrubRun(host, { repair });
+  /** After a full resync between the two good disks they have one vote together, so the administrator has to choose. */
+  private get diskToKeep(): string | undefined {
+    const good = this.cluster.disks.filter((host) => host !== this.victim);
+    const sourcesOf = (host: RottingHost) =>
+      host.engine.minors.get(0)?.backing?.superblock.copyRecord?.sources ?? 0;
+    return good.find(({ nodeId }) => good.some((copy) => (sourcesOf(copy) & (1 << nodeId)) !== 0))?.name;
+  }
+  private startScrub(host: RottingHost, repair = this.random.chance(0.7), keep?: string): ScrubRun {
+    const run = new ScrubRun(host, { repair, keep });
     run.savingTakes = this.random.pick([1, 20, 200]);
     this.scrubs.push(run);
     return run;

@@ -166,7 +166,6 @@ export interface Shape {
   readonly hasClient?: boolean;
   /** Damage is a read error. */
   readonly hasChecksums?: boolean;
-  readonly usesStamps?: boolean;
   readonly net?: object;
   readonly resource?: object;
   readonly protocolMax?: number | undefined;
@@ -203,7 +202,6 @@ export class RottingCluster {
     const { net = { 'verify-alg': 'crc32c' }, resource = {}, protocolMax } = this.shape;
     const peers = this.hosts.filter((other) => other !== host);
     host.protocolMax = protocolMax;
-    host.usesStamps = this.shape.usesStamps === true;
     host.start();
     if (!this.disks.includes(host)) return upClient(host, peers, resource, net);
     host.up(peers, net, resource);

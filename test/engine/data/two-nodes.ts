@@ -128,6 +128,7 @@ export class Node {
       random: {
         fill: (into) => void into.fill(7),
         u64: () => BigInt(clock.below(1e9)) * 4n + 0x1000n,
+        identity: () => 1 + clock.below(1e9),
         below: (limit) => clock.below(limit),
       },
       disks: new OneDisk(this.disk),

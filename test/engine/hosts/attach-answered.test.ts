@@ -42,7 +42,7 @@ test.each([
   const disk = { backingDevice: '/dev/sda', metaDevice: '/dev/sda', metaIndex: INDEX_INTERNAL };
   b.machine.input(() => b.sendOnly({ command: 'attach', minor: 0, ...disk, options: {} }, () => undefined));
   world.run(2000);
-  expect(late.map(({ type }) => type)).toEqual(['P_SIZES', 'P_UUIDS110', 'P_STATE']);
+  expect(late.map(({ type }) => type)).toEqual(['P_SIZES', 'P_POSITION', 'P_UUIDS110', 'P_STATE']);
   expect(answers.mock.calls.map(([{ type }]) => type)).toEqual([]);
 
   slow.mockRestore();

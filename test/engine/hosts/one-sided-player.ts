@@ -176,6 +176,7 @@ class OneSidedPlayer implements Replay, Network {
     const { tids, uuids, challenges } = randomNumbers(this.events, this.node);
     return {
       u64: () => (this.dialect.uuids ?? uuids).shift() ?? real.u64(),
+      identity: () => 1,
       below: (limit) => (limit === 0x1_0000_0000 ? (tids.shift() ?? real.below(limit)) : real.below(limit)),
       fill: (into) => {
         const challenge = challenges.shift();

@@ -239,7 +239,7 @@ test('the resync ends although its cancelled requests overtake the news that the
   world.runUntil(() => b.replication(a) === ReplicationState.SyncTarget, 10_000);
   world.run(500);
   world.network.link(a.address, b.address).lag.data = 400;
-  burst(a, file, 4 * MIB, 2);
+  burst(a, file, 5 * MIB, 2);
   expect([a.replication(b), b.replication(a)]).toEqual([ReplicationState.Ahead, ReplicationState.SyncTarget]);
   expectToCatchUp(world, a, b);
 });

@@ -15,7 +15,6 @@ interface Layout {
   readonly slots?: number;
   readonly resource?: object;
   readonly net?: object;
-  readonly usesStamps?: boolean;
 }
 /** A request of the application; `error` is undefined until it has completed. */
 export interface Pending {
@@ -58,7 +57,6 @@ export class QuorumCluster {
   }
   private newHost(id: number): TestHost {
     const host = new TestHost(this.world, id, { slots: this.layout.slots });
-    host.usesStamps = this.layout.usesStamps === true;
     return host;
   }
   private addPeer(host: TestHost, peer: TestHost): void {

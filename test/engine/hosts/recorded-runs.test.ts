@@ -25,6 +25,10 @@ const allowed: readonly { readonly why: string; readonly line: RegExp }[] = [
   },
   { why: 'as above: which side compares first', line: /uuid_compare\(\)=split-brain-auto-recover/ },
   {
+    why: 'the relay closes both streams at once, and either may notice first',
+    line: /conn\( Connected -> (NetworkFailure|BrokenPipe) \)|conn\( BrokenPipe -> Unconnected \)/,
+  },
+  {
     why: 'RS_SKIP_UUID is not offered: a diskless node does not doubt its peers first',
     line: /Peer is on same UUID now|pdsk\( (Inconsistent|Consistent|Negotiating) -> \w+ \)/,
   },

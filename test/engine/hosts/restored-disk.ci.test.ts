@@ -104,7 +104,7 @@ test('an invalidate before the disk connects outlasts a power cut', () => {
   expect(Buffer.compare(a.contents(), b.contents())).toBe(0);
 });
 
-test('a majority that was set back and has written since replaces every block of the third disk', () => {
+test("a restored majority that has written since replaces the third disk only on the operator's word, and then in full", () => {
   const cluster = new QuorumCluster({ disks: 3 });
   const [a, b, c] = cluster.named;
   const restartC = (): void => {
@@ -117,7 +117,7 @@ test('a majority that was set back and has written since replaces every block of
   cluster.promote(a);
   restartC();
   restartC();
-  const restores = [a, b].map(snapshotOf);
+  const restores = [a, b].flatMap((host) => [snapshotOf(host), host.machine.votes.snapshot()]);
   restartC();
   cluster.write(a, FAR_BLOCK, 2);
   cluster.demote(a);
@@ -127,14 +127,33 @@ test('a majority that was set back and has written since replaces every block of
   for (const restore of restores) restore();
   for (const host of [a, b]) {
     applyActivityLog(placeOf(host));
-    host.machine.votes.clear();
     cluster.start(host);
   }
   cluster.settle();
   cluster.promote(a);
   cluster.write(a, 1, 3);
+  const newest = c.contents();
   cluster.start(c);
+  cluster.settle();
+  expect(c.kernelLog()).toContain('Split-Brain detected but unresolved');
+  expect(Buffer.compare(c.contents(), newest)).toBe(0);
+
+  for (const peer of [a, b]) {
+    for (const [one, two] of [
+      [c, peer],
+      [peer, c],
+    ] as const)
+      one.request({ command: 'disconnect', resource: 'r0', peerNodeId: two.nodeId, force: true });
+    peer.connect(c);
+    c.must({
+      command: 'connect',
+      resource: 'r0',
+      peerNodeId: peer.nodeId,
+      tentative: false,
+      discardMyData: true,
+    });
+  }
   cluster.until(() => c.disk === DiskState.UpToDate && a.inSyncWith(c));
-  expect(c.kernelLog()).toContain('Doing a full sync');
+  expect(c.kernelLog()).toContain('[4096 bits set]');
   expect(Buffer.compare(a.contents(), c.contents())).toBe(0);
 });

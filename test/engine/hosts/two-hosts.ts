@@ -40,7 +40,6 @@ export class TestHost {
   protocolMax: number | undefined;
   /** 0: its peers take it for a kernel module. */
   extensions: bigint | undefined;
-  usesStamps = false;
   challengeMark: Uint8Array | undefined;
   /** Of its bitmap. */
   sharedMemory: Uint32Array | undefined;
@@ -84,7 +83,6 @@ export class TestHost {
           protocolMax: this.protocolMax,
           extensions: this.extensions,
           challengeMark: this.challengeMark,
-          usesStamps: this.usesStamps,
           onPeerFault: ({ kind, text }) => void this.peerFaults.push(`${kind}: ${text}`),
           onPeerAway: (connection) => this.onPeerAway?.(connection),
           exportListener: {

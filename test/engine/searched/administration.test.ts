@@ -117,7 +117,7 @@ test('two diskless Primaries whose new UUIDs cross fall quiet', () => {
 
 test("a second Primary's new disk is not UpToDate while it does not reach the Primary that writes", () => {
   const steps = [
-    'promise data; stamps; allow-two-primaries yes; no-take-over',
+    'promise data; allow-two-primaries yes; no-take-over',
     'load seed=560 writers=1 burst=6 later=2 think=1 eager=0 flushes=0.4 fua=0.1 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=40 scatter=0 scattered=1024 cold=0',
     'slow-disk a 1.6,; slow-disk b 0.43,; slow-disk c 0.53,; lag c a 190 data,; lag c b 210 data,; wait, 1.5 ms',
     'second-primary b; idle; hand-over b; maybe write,; end-migration a; maybe write,; busy; second-primary c',
@@ -128,7 +128,7 @@ test("a second Primary's new disk is not UpToDate while it does not reach the Pr
 
 test('a new thin disk gets all that was written since day 0, also from a node that was itself added as one', () => {
   const steps = [
-    'promise data; stamps; hosts 5; spares d e; changes healthy; thin; luck 56615',
+    'promise data; hosts 5; spares d e; changes healthy; thin; luck 56615',
     'load seed=371 writers=8 burst=0 later=0 think=100 eager=1 flushes=1 fua=0.6 zeros=0 reads=0.1 overlaps=1 blocks=32 sectors=0 scatter=0 scattered=1 cold=0.5',
     'slow-disk a 0.5,; lag b c 3 control,; lag c a 7.7 control,; lag c b 1.2 data,; slow-disk d 1.1,; wait, 0.82 ms',
     'join-diskless e,; maybe write,; maybe apply b, until packet 1; wait, 0.0096 ms; maybe idle, until partial-write 1',
@@ -159,16 +159,16 @@ test('a new thin disk gets all that was written since day 0, also from a node th
 
 describe('a disk is set back with its vote, and the disk with the newest data', () => {
   test.each([
-    ['is away', 'three-disks', 'snapshot a; power-off b; set-back a; kill c'],
-    ['has failed', 'tiebreaker-io-error', 'snapshot a; set-back a,; refuse-writes b; up a'],
-    ['is detached while its node is alone', 'tiebreaker', 'snapshot a; power-off c; set-back a; detach b'],
+    ['is away', 'three-disks', 'snapshot a; power-off b; restore a; kill c'],
+    ['has failed', 'tiebreaker-io-error', 'snapshot a; restore a,; refuse-writes b; up a'],
+    ['is detached while its node is alone', 'tiebreaker', 'snapshot a; power-off c; restore a; detach b'],
     [
       'is missing after a boot',
       'tiebreaker',
-      'snapshot a; wait, 70000 ms; power-off c,; set-back a,; power-off b; fail b; up b; up a',
+      'snapshot a; wait, 70000 ms; power-off c,; restore a,; power-off b; fail b; up b; up a',
     ],
   ])('%s: no old data get quorum', (_, layout, steps) => {
-    expect(findingOn(layout, 'promise data; stamps', steps)).toBeUndefined();
+    expect(findingOn(layout, 'promise data', steps)).toBeUndefined();
   });
 });
 
@@ -177,19 +177,19 @@ describe('a restored node meets a disk that has missed the newest writes, and it
     ['if its disk is attached after the connect', 'snapshot b; isolate c; detach b', 'up b; attach b'],
     ['if that vote is newer than its own disk', 'detach b; snapshot b; attach b; isolate c', 'up b'],
   ])('%s', (_, before, after) => {
-    const steps = [before, 'set-back b; kill a; heal b c,', after, 'expect b quorum no; expect c quorum no'];
-    expect(findingOn('three-disks-io-error', 'promise data; stamps', ...steps)).toBeUndefined();
+    const steps = [before, 'restore b; kill a; heal b c,', after, 'expect b quorum no; expect c quorum no'];
+    expect(findingOn('three-disks-io-error', 'promise data', ...steps)).toBeUndefined();
   });
 });
 
 test('a restored disk is resynced by a peer that has been a sync target since', () => {
-  const steps = 'snapshot b; power-off a; up a; set-back b; up b; expect b disk UpToDate';
-  expect(findingOn('tiebreaker-io-error', 'promise data; stamps', steps)).toBeUndefined();
+  const steps = 'snapshot b; power-off a; up a; restore b; up b; expect b disk UpToDate';
+  expect(findingOn('tiebreaker-io-error', 'promise data', steps)).toBeUndefined();
 });
 
-test('a tiebreaker that cannot store stamps keeps its vote', () => {
+test('a tiebreaker that cannot store positions keeps its vote', () => {
   const steps = 'fail-votes c; wait, 50000 ms; expect a connection c Connected; expect c quorum yes';
-  expect(findingOn('tiebreaker', 'promise data; stamps', steps)).toBeUndefined();
+  expect(findingOn('tiebreaker', 'promise data', steps)).toBeUndefined();
 });
 
 test('a blank disk does not wait for a UUID that its former disk never had', () => {

@@ -54,7 +54,7 @@ test.each([
   ['a write', 'hang b,'],
   ['a flush', 'write,; hang b,'],
 ])('a Primary goes on waiting for a reloaded peer while %s waits for a disk that hangs', (_, hang) => {
-  const steps = `await-restarts; ${hang}; reload c, 60000 ms; expect-no-errors`;
+  const steps = `${hang}; reload c, 60000 ms; expect-no-errors`;
   expect(findingOn('three-disks-io-error', steps)).toBeUndefined();
 });
 

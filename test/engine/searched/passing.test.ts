@@ -49,7 +49,7 @@ const HISTORIES = [
   [
     'After fail a writes 0.1, reload a, no longer: a stays Outdated',
     'tiebreaker-linstor',
-    'luck 59358; load later=6 reads=0.1 blocks=4 sectors=12; fail a writes 0.1, until change 3; reaches a disk Diskless and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated; reload a; mend a',
+    'luck 59358; load later=6 reads=0.1 blocks=4 sectors=12; fail a writes 0.1, until change 4; reaches a disk Diskless and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated; reload a; mend a',
   ],
   [
     'After fail a writes, fail b writes, fail c writes, no longer: a stays Outdated',
@@ -69,7 +69,7 @@ const HISTORIES = [
   [
     'After fail b writes, fail a writes, no longer: a stays Outdated',
     'two-disks-client-both',
-    'fail b writes,; reaches a disk Outdated and b disk Diskless and b quorum no and c role Primary; fail a writes',
+    'luck 1; fail b writes,; reaches a disk Outdated and b disk Diskless and b quorum no and c role Primary; fail a writes',
   ],
   [
     'After freeze a, crash b, thaw a, no longer: a stays Outdated',
@@ -154,7 +154,7 @@ const HISTORIES = [
   [
     'After pull b, crash d, isolate a, no longer: a majority does not take over: b Secondary Consistent a Connecting/Off/DUnknown c Connected/Established/UpToDa',
     'three-disks-client',
-    'luck 805; load writers=1 burst=40 think=100; slow-disk b 5,; lag a c 60 data,; wait, 4 ms; pull b, until change 3; crash d, 180 ms; reaches b disk Consistent and b peer-disk a DUnknown and b peer-disk c DUnknown and b peer-disk d DUnknown and b quorum no; mend b, until change 4; isolate a',
+    'luck 26; load writers=1 burst=40 think=100; slow-disk b 5,; lag a c 60 data,; wait, 4 ms; pull b, until change 3; crash d, 180 ms; reaches b disk Consistent and b peer-disk a DUnknown and b peer-disk c DUnknown and b peer-disk d DUnknown and b quorum no; mend b, until change 4; isolate a',
   ],
   [
     'After pull b, crash e, crash a, isolate a d, no longer: a write is flushed, b lacks it, and says UpToDate, and no disk that has it has a newer current UUID',
@@ -214,7 +214,7 @@ const HISTORIES = [
   [
     'After throttle 40, verify a b, fail a, down b, no longer: a stays SyncTarget towards b',
     'two-disks-client-linstor',
-    'luck 82842; load seed=681 writers=8 burst=40 later=6 think=1 flushes=0.15 reads=0.4 sectors=12; slow-disk a 17,; lag a b 1.5 data,; lag a c 0.86 control,; slow-disk b 33,; lag b a 7.6,; lag b c 0.95 data,; lag c a 2.7 control,; lag c b 11,; throttle 40, 1 ms; verify a b; wait, 8.2 ms; fail a,; down b; mend a; reaches a disk Inconsistent and b disk Outdated and b replication a SyncSource and c role Primary; slow-disk a 18,',
+    'luck 82842; load seed=681 writers=8 burst=40 later=6 think=1 flushes=0.15 reads=0.4 sectors=12; slow-disk a 17,; lag a b 1.5 data,; lag a c 0.86 control,; slow-disk b 33,; lag b a 7.6,; lag b c 0.95 data,; lag c a 2.7 control,; lag c b 11,; throttle 40, 1.3 ms; verify a b; wait, 8.2 ms; fail a,; down b; mend a; reaches a disk Inconsistent and b disk Outdated and b replication a SyncSource and c role Primary; slow-disk a 18,',
   ],
   [
     'After unplug a c, freeze a, thaw a, no longer: a keeps out-of-sync bits for b',
@@ -269,7 +269,7 @@ const HISTORIES = [
   [
     'Ask the cluster before writing without a former sync source (4)',
     'three-disks-client-linstor',
-    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 8; lag b a 200 data,; lag c a 20 data,; reset d a,; wait, 204 ms; kill d,; reaches b disk Detaching; force-detach b,; force-detach c',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 9; lag b a 200 data,; lag c a 20 data,; reset d a,; wait, 204 ms; kill d,; reaches b disk Detaching; force-detach b,; force-detach c',
   ],
   [
     'Ask the cluster before writing without a former sync source (5)',
@@ -324,7 +324,7 @@ const HISTORIES = [
   [
     'Bound the waits of outdate and disconnect, and say why invalidate is refused',
     'three-disks-io-error',
-    'luck 14534; load seed=68 writers=4 burst=40 later=2 think=10 eager=1 flushes=0.4 fua=0 zeros=0 reads=0 overlaps=0 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 25,; slow-disk b 49,; slow-disk c 42,; resize-clean a, 0.14 ms; power-off c, 27000 ms; up c, 0.087 ms; write,; power-off a,; reload b, until change 1; up a, until change 7; kill a, 16 ms; reaches a disk Inconsistent and a role Primary; up a',
+    'luck 14534; load seed=68 writers=4 burst=40 later=2 think=10 eager=1 flushes=0.4 fua=0 zeros=0 reads=0 overlaps=0 blocks=32 sectors=40 scatter=0 scattered=1; slow-disk a 25,; slow-disk b 49,; slow-disk c 42,; resize-clean a, 0.14 ms; power-off c, 27000 ms; up c, 0.087 ms; write,; power-off a,; reload b, until change 1; up a, until change 17; kill a, 16 ms; reaches a disk Inconsistent and a role Primary; up a',
   ],
   [
     'Bound the waits of outdate and disconnect, and say why invalidate is refused (2)',
@@ -344,7 +344,7 @@ const HISTORIES = [
   [
     'Close six ways to a second writer or a lost write under quorum',
     'three-disks-client-linstor',
-    'luck 6; isolate b d; fail c; power-off a; heal c d; reaches c disk Consistent and c peer-disk a DUnknown and c peer-disk b DUnknown and c quorum no and d role Primary; mend c',
+    'luck 13; isolate b d; fail c; power-off a; heal c d; reaches c disk Consistent and c peer-disk a DUnknown and c peer-disk b DUnknown and c quorum no and d role Primary; mend c',
   ],
   [
     'Close six ways to a second writer or a lost write under quorum (2)',
@@ -409,7 +409,7 @@ const HISTORIES = [
   [
     "Connect again if both nodes wait for each other's bitmap",
     'two-disks-client-both',
-    'luck 25748; lag b a 42,; hang b,; hang a; mend b,; reaches a quorum no and a replication b WFBitMapS and b disk Outdated and c role Primary; mend a',
+    'luck 3; lag b a 42,; hang b,; hang a; mend b,; reaches a quorum no and a replication b WFBitMapS and b disk Outdated and c role Primary; mend a',
   ],
   [
     'Count a deleted disk as missing on a node that has no meta-data or an older disk',
@@ -464,7 +464,7 @@ const HISTORIES = [
   [
     'Count all disks again at an attach if a voter had stayed (2)',
     'five-disks-linstor',
-    'luck 4; jitter e b 6.7,; reload a, 34 ms; power-off a, until b: -> UpToDate; cut e b,; cut e c,; cut e d,; cut a b,; cut a c,; cut a e,; cut a d; pull a; up a; mend a,; slow-disk a 15000, until a: -> Attaching; heal a e, until a: -> Connected; reaches a disk Attaching and d role Primary and e peer-disk b DUnknown and e peer-disk c DUnknown and e peer-disk d DUnknown and e quorum no; slow-disk a 1, 60000 ms; wait',
+    'luck 35; jitter e b 6.7,; reload a, 34 ms; power-off a, until b: -> UpToDate; cut e b,; cut e c,; cut e d,; cut a b,; cut a c,; cut a e,; cut a d; pull a; up a; mend a,; slow-disk a 15000, until a: -> Attaching; heal a e, until a: -> Connected; reaches a disk Attaching and d role Primary and e peer-disk b DUnknown and e peer-disk c DUnknown and e peer-disk d DUnknown and e quorum no; slow-disk a 1, 60000 ms; wait',
   ],
   [
     'Count all disks again at an attach if a voter had stayed (3)',
@@ -584,7 +584,7 @@ const HISTORIES = [
   [
     'Do not promote a sync source that a diskless Primary has left behind',
     'three-disks-client-linstor',
-    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 9; reaches a peer-disk b Inconsistent and a peer-disk d DUnknown and a replication b SyncSource and a replication c SyncSource and c disk Inconsistent and d role Primary; cut d a, 186 ms; lag b a 300 data,; lag c a 300 data,; kill d',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; resize a, until change 7; reaches a peer-disk b Inconsistent and a peer-disk d DUnknown and a replication b SyncSource and a replication c SyncSource and c disk Inconsistent and d role Primary; cut d a, 186 ms; lag b a 300 data,; lag c a 300 data,; kill d',
   ],
   [
     'Do not resume on a disk that failed after the crash, and retry a withdrawn UUID',
@@ -739,7 +739,7 @@ const HISTORIES = [
   [
     "Give up the tiebreaker's vote when leaving a sync target (5)",
     'two-disks-client',
-    'ping-timeout 1; luck 87543; slow-disk b 35,; slow-attach a 340,; slow-votes b 25,; slow-votes c 1200,; write,; reset b c, until disk-operation 1; reset c a, until change 9; mend b,; wait, until change 17; reload c, until change 2; reset c b, until disk-operation 14; reload a,; reaches b peer-disk a DUnknown and b peer-disk c DUnknown and b role Primary and c role Primary; reset c a',
+    'ping-timeout 1; luck 87543; slow-disk b 35,; slow-attach a 340,; slow-votes b 25,; slow-votes c 1200,; write,; reset b c, until disk-operation 6; reset c a, until change 9; mend b,; wait, until change 17; reload c, until change 2; reset c b, until disk-operation 14; reload a,; reaches b peer-disk a DUnknown and b peer-disk c DUnknown and b role Primary and c role Primary; reset c a',
   ],
   [
     'Heal three more clusters that needed an operator',
@@ -754,7 +754,7 @@ const HISTORIES = [
   [
     'Heal three more clusters that needed an operator (3)',
     'three-disks-linstor',
-    'luck 48351; lag a b 66 data,; lag a c 62 data,; wait, 79 ms; write,; fail b flushes 0.3, 35 ms; invalidate c, until packet 1 P_TWOPC_YES from b to c; fail a writes 0.3; mend a,; reaches a peer-disk b Consistent and a replication b WFBitMapS and a replication c SyncSource and a role Primary and b disk Negotiating and c disk Inconsistent; mend b',
+    'luck 48351; lag a b 66 data,; lag a c 62 data,; wait, 160 ms; write,; fail b flushes 0.3, 35 ms; invalidate c, until packet 1 P_TWOPC_YES from b to c; fail a writes 0.3; mend a,; reaches a peer-disk b Consistent and a replication b WFBitMapS and a replication c SyncSource and a role Primary and b disk Negotiating and c disk Inconsistent; mend b',
   ],
   [
     'Hold a blank disk to our size only while it joins',
@@ -879,7 +879,7 @@ const HISTORIES = [
   [
     'Keep bits for a sync source that may be ahead of the reporting node',
     'three-disks-client-linstor',
-    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 6720; slow-disk c 20,; resize a, until change 9; lag b a 200 data,; reset d a,; wait, 102 ms; lag b a 300 data,; lag c a 300 data,; wait, until completion 23; kill d,; reaches b disk Detaching and c disk Inconsistent; force-detach b,; wait',
+    'load seed=9 writers=8 burst=16 later=6 think=0 eager=1 flushes=0.15 blocks=4 sectors=12; luck 1; slow-disk c 20,; resize a, until change 9; lag b a 200 data,; reset d a,; wait, 102 ms; lag b a 300 data,; lag c a 300 data,; wait, until completion 23; kill d,; reaches b disk Detaching and c disk Inconsistent; force-detach b,; wait',
   ],
   [
     'Keep bits for a sync source that may be ahead of the reporting node (2)',
@@ -1029,7 +1029,7 @@ const HISTORIES = [
   [
     'Let a sync source wait for writes that its target may have',
     'three-disks-linstor',
-    'manager b; load seed=970 writers=4 think=1 eager=1 reads=0.1; slow-votes a 440; slow-votes b 470; slow-votes c 1300; pull a; wait; write,; wait, until disk-operation 2; mend a,; write,; pull b, until change 11; mend b,; wait, 1.7 ms; kill a, until disk-operation 16; up a,; write,; down c, until disk-operation 5; pull c, until change 1; mend c,; reaches a disk Inconsistent and b disk Inconsistent and b role Primary and c disk Diskless and c peer-disk a DUnknown and c peer-disk b DUnknown and c quorum no; wait, until disk-operation 15; up c',
+    'manager b; load seed=970 writers=4 think=1 eager=1 reads=0.1; slow-votes a 440; slow-votes b 470; slow-votes c 1300; pull a; wait; write,; wait, until disk-operation 5; mend a,; write,; pull b, until change 11; mend b,; wait, 1.7 ms; kill a, until disk-operation 16; up a,; write,; down c, until disk-operation 5; pull c, until change 1; mend c,; reaches a disk Inconsistent and b disk Inconsistent and b role Primary and c disk Diskless and c peer-disk a DUnknown and c peer-disk b DUnknown and c quorum no; wait, until disk-operation 15; up c',
   ],
   [
     'Let a sync source wait for writes that its target may have (2)',
@@ -1054,7 +1054,7 @@ const HISTORIES = [
   [
     'Let neither a blank disk nor a diskless node lead a growth',
     'three-disks-client-linstor',
-    'slow-disk a 1.3,; lag a c 0.45 data,; lag b a 0.99 data,; lag b c 1.3 data,; lag c a 0.56,; lag c b 0.4 control,; lag d c 1.6,; refuse-writes c; mend c,; slow-disk c 0.32,; wait, until change 1; replace a, until change 9; resize b, until change 7; replace a, until change 1; wait, 20 ms; refuse-writes b, until disk-operation 20; reaches a disk Inconsistent and b peer-disk c DUnknown and b replication a WFBitMapS and c disk Outdated and d role Primary; mend b',
+    'slow-disk a 1.3,; lag a c 0.45 data,; lag b a 0.99 data,; lag b c 1.3 data,; lag c a 0.56,; lag c b 0.4 control,; lag d c 1.6,; refuse-writes c; mend c,; slow-disk c 0.32,; wait, until change 1; replace a, until change 9; resize b, until change 7; replace a, until change 1; wait, 20 ms; refuse-writes b, until disk-operation 18; reaches a disk Inconsistent and b peer-disk c DUnknown and b replication a WFBitMapS and c disk Outdated and d role Primary; mend b',
   ],
   [
     'Let no blank disk shrink below a peer whose data it is to get',
@@ -1119,7 +1119,7 @@ const HISTORIES = [
   [
     'Offer no resync between Outdated disks with the same UUID',
     'five-disks',
-    'luck 1; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; reaches a disk Outdated and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated and d disk Outdated and e disk Outdated; heal',
+    'luck 3; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; reaches a disk Outdated and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated and d disk Outdated and e disk Outdated; heal',
   ],
   [
     'Offer the place of moved meta-data only after it is wiped',
@@ -1299,7 +1299,7 @@ const HISTORIES = [
   [
     'Resume no Primary on a failed disk that came back with its own data',
     'tiebreaker-both',
-    'luck 95044; load seed=166 writers=8 burst=16 later=2 think=100 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=4 sectors=12 scatter=0.3 scattered=1024; slow-disk a 32,; lag a b 51,; lag a c 61 data,; slow-disk b 64,; lag b a 5.6 control,; lag b c 9 data,; lag c a 26 data,; lag c b 61 control,; crash b, until change 1; wait, 240 ms; pull a, until change 1; wait, 0.44 ms; mend a,; slow-disk a 95,; wait, until change 1; pull b; mend b,; slow-disk b 7.6,; wait, until disk-operation 17; crash b, until disk-operation 4; write,; pull a, until disk-operation 2; mend a,; wait, until change 1; wait, 8.4 ms; reaches b disk Inconsistent and c quorum no; crash a',
+    'luck 95044; load seed=166 writers=8 burst=16 later=2 think=100 eager=1 flushes=0.03 fua=0 zeros=0 reads=0.1 overlaps=0 blocks=4 sectors=12 scatter=0.3 scattered=1024; slow-disk a 32,; lag a b 51,; lag a c 61 data,; slow-disk b 64,; lag b a 5.6 control,; lag b c 9 data,; lag c a 26 data,; lag c b 61 control,; crash b, until change 1; wait, 240 ms; pull a, until change 2; wait, 0.44 ms; mend a,; slow-disk a 95,; wait, until change 1; pull b; mend b,; slow-disk b 7.6,; wait, until disk-operation 17; crash b, until disk-operation 4; write,; pull a, until disk-operation 2; mend a,; wait, until change 1; wait, 8.4 ms; reaches b disk Inconsistent and c quorum no; crash a',
   ],
   [
     "Resync an idle Primary's Outdated disk",
@@ -1519,7 +1519,7 @@ const HISTORIES = [
   [
     'Survive refuse-writes c, refuse-writes d, stop-service, start-service, resize c',
     'four-disks-io-error',
-    'manager b; luck 55476; load seed=917 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=0 scatter=0.3 scattered=1024; lag a b 0.05 data,; lag a c 0.45 control,; lag b c 0.38 data,; jitter b c 1.4,; lag c a 0.3 data,; lag c b 0.32 data,; slow-disk d 0.62,; lag d b 0.81 control,; lag d c 1 data,; wait, 12 ms; refuse-writes c,; refuse-writes d, 4.1 ms; mend c,; slow-disk c 1.2,; wait; stop-service, 0.31 ms; start-service, 0.81 ms; mend d,; slow-disk d 4.7,; reaches a role Primary and c replication d SyncSource and d disk Inconsistent; wait, 12000 ms; resize c',
+    'manager b; luck 55476; load seed=917 writers=4 burst=40 later=2 think=0 eager=0 flushes=0.03 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=32 sectors=0 scatter=0.3 scattered=1024; lag a b 0.05 data,; lag a c 0.45 control,; lag b c 0.38 data,; jitter b c 1.4,; lag c a 0.3 data,; lag c b 0.32 data,; slow-disk d 0.62,; lag d b 0.81 control,; lag d c 1 data,; wait, 11 ms; refuse-writes c,; refuse-writes d, 4.1 ms; mend c,; slow-disk c 1.2,; wait; stop-service, 0.31 ms; start-service, 0.81 ms; mend d,; slow-disk d 4.7,; reaches a role Primary and c replication d SyncSource and d disk Inconsistent; wait, 12000 ms; resize c',
   ],
   [
     'Survive reload c, crash b',
@@ -1584,7 +1584,7 @@ const HISTORIES = [
   [
     "Under fencing, trust a disk that has a diskless Primary's UUID",
     'tiebreaker',
-    'fencing resource-only; quorum off; detach a; pull b; reaches a disk Diskless and a role Primary and b disk Attaching; mend b',
+    'luck 4; fencing resource-only; quorum off; detach a; pull b; reaches a disk Diskless and a role Primary and b disk Attaching; mend b',
   ],
   [
     "Vote for a Primary's new UUID before our disk has stored it",
@@ -1604,7 +1604,7 @@ const HISTORIES = [
   [
     'Wait for the vote of a node without data that could join the absent ones (2)',
     'four-disks-client-two-copies',
-    'luck 7; lag a d 10,; lag a e 9 data,; jitter a e 44,; lag b a 21 control,; lag b c 16 data,; lag b e 11,; lag c a 17 control,; lag d a 4.3 data,; lag d b 23 data,; lag d c 4.5 data,; jitter d c 44,; lag e a 22 control,; jitter e a 42,; wait, 43 ms; fail c, until change 10; isolate e d,; mend c,; reaches b role Primary and c disk Diskless and c peer-disk d DUnknown and c peer-disk e DUnknown and c quorum no and e role Primary; write,; wait, until change 5; wait, 1.2 ms; power-off e,; heal a d,; lag d a 14 data,; wait, 180 ms; heal a e,; lag a e 53 control,',
+    'luck 7; lag a d 10,; lag a e 9 data,; jitter a e 44,; lag b a 21 control,; lag b c 16 data,; lag b e 11,; lag c a 17 control,; lag d a 4.3 data,; lag d b 23 data,; lag d c 4.5 data,; jitter d c 44,; lag e a 22 control,; jitter e a 42,; wait, 39 ms; fail c, until change 10; isolate e d,; mend c,; reaches b role Primary and c disk Diskless and c peer-disk d DUnknown and c peer-disk e DUnknown and c quorum no and e role Primary; write,; wait, until change 5; wait, 1.2 ms; power-off e,; heal a d,; lag d a 14 data,; wait, 180 ms; heal a e,; lag a e 53 control,',
   ],
   [
     'Withdraw an unused UUID from the vote and from diskless peers too',
@@ -1629,7 +1629,7 @@ const HISTORIES = [
   [
     'Write no meta-data that rely on a cache which the disk has dropped',
     'three-disks-io-error',
-    'manager b; load seed=537 writers=2 burst=2 later=2 think=100 eager=1 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; slow-disk a 89,; lag a c 4.9 data,; slow-disk b 18,; lag b a 40 data,; lag c a 50 data,; lag c b 34 data,; pull c, until completion 2; resize-clean a, until completion 2; refuse-writes a, until disk-operation 4; reaches a disk Diskless and b role Primary and c disk Diskless and c quorum no; mend a',
+    'manager b; load seed=537 writers=2 burst=2 later=2 think=100 eager=1 flushes=0.15 fua=0 zeros=0 reads=0.4 overlaps=0 blocks=4 sectors=12 scatter=0 scattered=1; slow-disk a 89,; lag a c 4.9 data,; slow-disk b 18,; lag b a 40 data,; lag c a 50 data,; lag c b 34 data,; pull c, until completion 3; resize-clean a, until completion 2; refuse-writes a, until disk-operation 4; reaches a disk Diskless and b role Primary and c disk Diskless and c quorum no; mend a',
   ],
 ] as const;
 

@@ -5,13 +5,13 @@ import { findingOn } from '../../simulation/on-layout';
 
 test('a blank disk that only one of its peers lets grow costs a resync, and breaks no bitmap exchange', () => {
   const steps =
-    'load think=100; write,; replace a, until disk-operation 18; replace a, until disk-operation 2; resize b, until disk-operation 4; power-off c, until change 13; up c, until change 5; crash a';
+    'load think=100; write,; replace a, until disk-operation 24; replace a, until disk-operation 2; resize b, until disk-operation 4; power-off c, until change 13; up c, until change 5; crash a';
   expect(findingOn('four-disks', steps)).toBe('d is synced as a whole');
 });
 
 test('a disk that fails before it has stored a larger size does not hold a new disk to the former one', () => {
   const steps =
-    'manager b; volumes 2; slow-disk a 10,; slow-disk b 17,; wait; reset c a, until disk-operation 14; write,; power-off b, until disk-operation 1; up b,; power-off b,; power-off c, until disk-operation 9; resize a,; wait; wait; up c, until disk-operation 6; up b, until change 14; refuse-writes a, until change 2; maybe replace c';
+    'manager b; volumes 2; slow-disk a 10,; slow-disk b 17,; wait; reset c a, until disk-operation 14; write,; power-off b, until disk-operation 1; up b,; power-off b,; power-off c, until disk-operation 6; resize a,; wait; wait; up c, until disk-operation 6; up b, until change 14; refuse-writes a, until change 2; maybe replace c';
   expect(findingOn('three-disks', steps)).toBeUndefined();
 });
 

@@ -65,7 +65,12 @@ export class World {
     };
     return {
       scheduler,
-      random: { fill: refuse('fill'), u64: () => (this.nextRandom += 0x1000n), below: (limit) => limit - 1 },
+      random: {
+        fill: refuse('fill'),
+        u64: () => (this.nextRandom += 0x1000n),
+        identity: () => 1,
+        below: (limit) => limit - 1,
+      },
       disks: { open: refuse('disks') },
       network: { listen: refuse('network'), connect: refuse('network') },
       digests: { crc32c, hash: () => undefined, hmac: () => undefined },

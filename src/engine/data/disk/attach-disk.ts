@@ -21,7 +21,6 @@ import { handleReadError, watchBadBlocks } from '../reads/read-errors';
 import { releaseWrittenExtents } from '../writes/peer-write';
 import { recomputeWriteOrdering } from '../writes/receive-epochs';
 import { giveUpHangingDisk, handleDiskError, handleLostCache, patienceWithDisk } from './disk-errors';
-import { stampingWrites } from '../../uuid/stamps';
 import { claimDisk } from './own-disk';
 
 export type AttachOrder = Attach & { readonly recovery?: Recovery };
@@ -66,7 +65,6 @@ export function openBackingFor(device: Device, request: AttachOrder, waiter: Att
       backing.activityLog.onExtentIdle = (extent) => announceDue(device, extent);
       backing.seekCopy = (block) => handleReadError(device, backing, block) !== 'failed';
       backing.isToBeDiscarded = request.discardMyData === true;
-      backing.onWrite = stampingWrites(device);
       if (backing.superblock.lostSectors) watchBadBlocks(backing, device);
       waiter.onBackingOpened(backing);
     },

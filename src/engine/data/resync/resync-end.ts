@@ -53,13 +53,16 @@ export function passEnded(run: TargetRun, backing: BackingDevice, again: () => v
   backing.bitmapWriter.writeDirty(() => flushBefore(backing, (error) => flushed.onDiskDone(error)));
 }
 
-/** The connections to ping. An unstable source's data are complete only if its Primary writes to us too, and has not dropped us. */
+/**
+ * The connections to ping. A source that a Primary writes to has complete data for us only if that Primary has not dropped us. One of two
+ * Primaries is such a source, although it calls itself stable.
+ */
 const mustBeThere = (source: PeerDevice): readonly Connection[] =>
   source.resource.connections.filter(
     (one) =>
       one === source.connection ||
       (isConnected(one) &&
-        !peerSays(source, UUID_FLAG.STABLE) &&
+        (!peerSays(source, UUID_FLAG.STABLE) || source.connection.now.peerRole === Role.Primary) &&
         (one.now.peerRole === Role.Primary || namesAsPrimary(source, one.peerNodeId))),
   );
 

@@ -18,6 +18,8 @@ import { finishResyncAsSource } from './resync-end';
 import { scheduleTick } from './resync-target';
 import { noteNewSource } from './source-stability';
 import { noteCopying } from '../../uuid/copy-record';
+import { diskRecordOf } from '../../facts/positions';
+import { takePositionsOf } from '../../uuid/disk-record';
 
 const BUSY_MILLISECONDS = 100;
 
@@ -118,7 +120,7 @@ function wantsChecksums(peerDevice: PeerDevice): boolean {
   const { device, connection } = peerDevice;
   const sharesDigest =
     connection.options.verifyAlg !== '' && connection.link.peerVerifyAlg === connection.options.verifyAlg;
-  if (device.backing?.wasSetBack && connection.hasExtensions && (csumsAlg !== '' || sharesDigest))
+  if (diskRecordOf(device)?.isRestored && connection.hasExtensions && (csumsAlg !== '' || sharesDigest))
     return isSyncTarget(peerDevice.next.repl);
   if (csumsAlg === '' || !peerDevice.connection.capabilities.comparesChecksums) return false;
   const crashed = peerSays(peerDevice, UUID_FLAG.CRASHED_PRIMARY);
@@ -134,6 +136,7 @@ export function beginResync(peerDevice: PeerDevice): void {
   logLine(peerDevice, 'info', `Began resync as ${replicationStateName(now.repl)} (will sync ${amount}).`);
   if (io.resync.side === 'source' || !isSyncTarget(now.repl)) return;
   noteNewSource(peerDevice);
+  takePositionsOf(peerDevice);
   storeInconsistentFirst(io.resync);
 }
 

@@ -22,6 +22,7 @@ import { completionGate } from '../../facts/completion-gate';
 import { bitOf } from '../../node-mask';
 import { bitsOf, hasUnflushedUpTo } from '../peers';
 import { failsEveryFlush, mayHaveLostCache, mayLackInherited, noteFlushFailed } from './own-cache';
+import { noteFlushed } from '../../uuid/advance-position';
 
 interface LocalFlush {
   readonly backing: BackingDevice;
@@ -64,6 +65,7 @@ export class AppFlush implements WaitingFlush, Task {
       noteUsed(this.device);
       noteCompletedWrite(this.device, false);
     }
+    if (outcome === 0 && resource.isPrimary) noteFlushed(this.device, this.askedAt);
     this.isCompleted = true;
     this.error = outcome;
     resource.io.flushes.splice(resource.io.flushes.indexOf(this), 1);

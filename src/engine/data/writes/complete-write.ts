@@ -21,8 +21,9 @@ import { confirmedDevices, isWithheld, stopAwaitingConfirmation } from './confir
 import { completeFlushes } from './flush-requests';
 import { writesOf } from './logged-writes';
 import { dropDurable, isOnOurDisk, mayNotBeRetained, resendFrom, retainData } from './retained-data';
-import { completionGate, type Verdict } from '../../facts/completion-gate';
+import { completionGate, reliesOnPeersCount, type Verdict } from '../../facts/completion-gate';
 import { askForNewUuid, isAnyDiskAttaching } from '../../uuid/create-needed-uuid';
+import { noteWritten } from '../../uuid/advance-position';
 
 export function releaseExtents(request: WriteRequest): void {
   request.backing?.activityLog.end(request.sector, request.sectors);
@@ -61,7 +62,8 @@ export function settle(request: WriteRequest): void {
 export function completeConfirmed(resource: Resource): void {
   const confirmed = confirmedDevices(resource);
   for (const device of resource.devices)
-    if (device.newUuid.isBeingCreated || confirmed.includes(device)) completionWithheld(device);
+    if (device.newUuid.isBeingCreated || confirmed.includes(device) || reliesOnPeersCount(device))
+      completionWithheld(device);
   lookAtFlushes(resource);
 }
 /**
@@ -110,7 +112,7 @@ function outcomeOf(request: WriteRequest): Verdict | undefined {
   const { device } = request;
   if (isWithheld(device)) return undefined;
   const verdict = verdictOn(request);
-  if (verdict === 'awaits-uuid') return undefined;
+  if (verdict === 'awaits-uuid' || verdict === 'awaits-copies') return undefined;
   if (verdict === 'needs-uuid' && takesRequests(device) && !isAnyDiskAttaching(device))
     return void askForNewUuid(device);
   if (verdict === 'completes' && (mayNotBeRetained(request) || awaitsStableCopy(request)))
@@ -151,6 +153,7 @@ function complete(request: WriteRequest, verdict: Verdict | 'restarts'): void {
   if (request.epoch === resource.io.epoch) startNewEpochSoon(resource);
   wakeConflicts(device);
   if (ok) {
+    noteWritten(device);
     retainData(request);
     answer(request, 0);
   } else if (request.repeats) resendFrom(request);

@@ -1,4 +1,4 @@
-/** A disk that is restored from a snapshot must not pass for current. */
+/** A disk that is restored from a snapshot must not be treated as current. */
 import { DiskState } from '../../../src/contract/states';
 import { encodeSuperblock09 } from '../../../src/metadata/superblock-09';
 import {
@@ -32,7 +32,6 @@ function writtenAfter(
 ) {
   const cluster = new QuorumCluster({
     ...layout,
-    usesStamps: true,
     net: { 'verify-alg': 'crc32c' },
     ...more,
   });
@@ -47,7 +46,7 @@ function writtenAfter(
 }
 const TIEBREAKER = { disks: 2, clients: 1 };
 
-test('a Secondary that is set back gets all later writes, and only the blocks that differ', () => {
+test('a Secondary that is restored gets all later writes, and only the blocks that differ', () => {
   const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[1])]);
   const [a, b] = cluster.named;
   cluster.powerOff(b);
@@ -62,7 +61,7 @@ test.each([
   ['three disks', { disks: 3, clients: 0 }, {}],
   ['two disks and a tiebreaker', TIEBREAKER, {}],
   ['two disks without quorum', { disks: 2, clients: 0 }, { resource: { quorum: 'off' } }],
-])('with %s, a Primary that is set back after a power cut overwrites nothing', (_name, layout, more) => {
+])('with %s, a Primary that is restored after a power cut overwrites nothing', (_name, layout, more) => {
   const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[0])], layout, more);
   for (const host of cluster.hosts) cluster.powerOff(host);
   restore();
@@ -70,7 +69,7 @@ test.each([
   cluster.expectHealthy(2);
 });
 
-test('a disk that is set back while it is detached is resynced at the attach', () => {
+test('a disk that is restored while it is detached is resynced at the attach', () => {
   const { cluster, restore } = writtenAfter(({ named }) => [snapshotOfDisk(named[1])]);
   const [, b] = cluster.named;
   b.must({ command: 'detach', minor: 0, force: false, diskless: false });
@@ -81,7 +80,7 @@ test('a disk that is set back while it is detached is resynced at the attach', (
 });
 
 test('a write just before a crash counts, if the disk was quiet before', () => {
-  const cluster = new QuorumCluster({ disks: 3, usesStamps: true });
+  const cluster = new QuorumCluster({ disks: 3 });
   const [a, b] = cluster.named;
   cluster.promote(a);
   cluster.write(a, 0, 1);
@@ -95,14 +94,14 @@ test('a write just before a crash counts, if the disk was quiet before', () => {
   cluster.expectHealthy(2);
 });
 
-test('the tiebreaker refuses a disk that is set back, which stays unchanged until the other disk returns', () => {
+test('beside the tiebreaker a restored disk is not UpToDate, and stays unchanged until the other disk returns', () => {
   const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[1])], TIEBREAKER);
   const [a, b, c] = cluster.named;
   for (const host of cluster.hosts) cluster.powerOff(host);
   restore();
   for (const host of [b, c]) cluster.start(host);
   cluster.settle();
-  expect([cluster.sees(b, c), cluster.hasQuorum(b), b.disk]).toEqual([false, false, DiskState.UpToDate]);
+  expect([cluster.sees(b, c), cluster.hasQuorum(b), b.disk]).toEqual([true, false, DiskState.Consistent]);
   cluster.start(a);
   cluster.expectHealthy(2);
 });
@@ -112,7 +111,7 @@ test.each([
   ['two disks and a tiebreaker', TIEBREAKER],
 ])('%s are rolled back together, as by LINSTOR, and need no resync', (_name, layout) => {
   const { cluster, restore } = writtenAfter(({ hosts, named: [a], world }) => {
-    // A stamp for this write is still due when the snapshots are taken, one after the other.
+    // A step for this write is still due when the snapshots are taken, one after the other.
     expect(a.write(a.open(true), 4096, new Uint8Array(4096).fill(5))).toBe(0);
     for (const host of hosts) host.must({ command: 'suspend-io', minor: 0 });
     const snapshots = hosts.slice(0, layout.disks).map((host) => (world.run(3000), snapshotOfDisk(host)));
@@ -126,7 +125,7 @@ test.each([
   expect(cluster.logs()).not.toMatch(/All its blocks will be resynced/);
 });
 
-describe('a disk that was set back and then written to', () => {
+describe('a disk that was restored and then written to', () => {
   function diverged(): QuorumCluster {
     const layout = { disks: 2, clients: 0 };
     const { cluster, restore } = writtenAfter(({ named }) => [snapshotOf(named[1])], layout, {
@@ -170,7 +169,7 @@ describe('a disk that was set back and then written to', () => {
   });
 });
 
-test('a disk whose stamps a kernel module has erased is not taken for set back', () => {
+test('a disk whose record a kernel module has erased is not taken for restored', () => {
   const { cluster } = writtenAfter(() => []);
   const [, b] = cluster.named;
   b.must({ command: 'down', resource });
@@ -178,10 +177,10 @@ test('a disk whose stamps a kernel module has erased is not taken for set back',
   const { medium, index } = placeOf(b);
   const found = readSuperblock({ medium, index });
   if ('defect' in found) throw new Error(found.defect);
-  expect(found.stamps?.[0]?.given).toBeGreaterThan(1);
+  expect(found.diskRecord?.timeline[0]?.confirmed).toBeGreaterThan(1);
   medium.writeNow(
     layoutFor(medium.size, index, found).superblockByte,
-    encodeSuperblock09({ ...found, stamps: [] }),
+    encodeSuperblock09({ ...found, diskRecord: undefined }),
   );
   cluster.start(b);
   cluster.expectHealthy(2);
@@ -199,7 +198,11 @@ test('the disk of another resource is refused as unrelated, and is not taken for
     currentUuid: 0x1234n,
     historyUuids: found.historyUuids.map(() => 0n),
     peers: found.peers.map((slot) => ({ ...slot, bitmapUuid: 0n })),
-    stamps: found.stamps?.map((stamp) => ({ ...stamp, given: 1 })) ?? [],
+    diskRecord: found.diskRecord && {
+      ...found.diskRecord,
+      identity: 5,
+      timeline: [{ uuid: 0x1234n, reached: 1, confirmed: 1 }],
+    },
   };
   medium.writeNow(
     layoutFor(medium.size, index, found).superblockByte,
@@ -212,7 +215,7 @@ test('the disk of another resource is refused as unrelated, and is not taken for
   expect(b.kernelLog()).not.toMatch(/restored from/);
 });
 
-test('an idle disk gets no writes for stamps', () => {
+test('an idle disk gets no writes for its position', () => {
   const { cluster } = writtenAfter(() => [], TIEBREAKER);
   const versions = () => cluster.hosts.map((host) => placeOf(host).medium.version);
   cluster.settle();
@@ -226,7 +229,7 @@ describe.each([
   ['a new machine', true],
 ])('%s replaces one of two disks beside a tiebreaker', (_name, losesVotes) => {
   function replaced(missesWrite: boolean): QuorumCluster {
-    const cluster = new QuorumCluster({ ...TIEBREAKER, usesStamps: true });
+    const cluster = new QuorumCluster({ ...TIEBREAKER });
     const [a, b, c] = cluster.named;
     cluster.promote(a);
     cluster.write(a, 0, 1);
@@ -257,8 +260,8 @@ describe.each([
   });
 });
 
-test('stamps do not flush what the application has left in the cache', () => {
-  const cluster = new QuorumCluster({ disks: 3, usesStamps: true });
+test('steps of the position do not flush what the application has left in the cache', () => {
+  const cluster = new QuorumCluster({ disks: 3 });
   const [a] = cluster.named;
   cluster.promote(a);
   cluster.write(a, 0, 1);
@@ -289,9 +292,9 @@ describe('a connected peer that adds the volume later', () => {
     return { cluster, a, b, restore, addVolume };
   }
 
-  test('skips our stamps and stays connected', () => {
+  test('skips our position and stays connected', () => {
     const { b } = addedOnOneHost();
-    expect(b.kernelLog()).toContain('P_STAMP packet received for volume 0');
+    expect(b.kernelLog()).toContain('P_POSITION packet received for volume 0');
     expect(b.kernelLog()).not.toContain('conn(');
   });
 
@@ -299,19 +302,37 @@ describe('a connected peer that adds the volume later', () => {
     const { a, b, addVolume } = addedOnOneHost();
     addVolume(b);
     const [ofA, ofB] = [a, b].map(({ engine }) => engine.minors.get(0)?.peerDevices[0]);
-    expect(ofA?.session.toldStamp).toBeDefined();
+    expect(ofA?.session.toldPosition).toBeDefined();
     expect(ofA?.session.toldVoters).toBeDefined();
-    expect([ofB?.session.reportedStamp, ofB?.votersReport]).toEqual([
-      ofA?.session.toldStamp,
+    expect([ofB?.session.reportedPosition?.disk, ofB?.votersReport]).toEqual([
+      ofA?.session.toldPosition?.disk,
       ofA?.session.toldVoters,
     ]);
   });
 
-  test('finds out that its disk is set back', () => {
+  test('finds out that its disk is restored', () => {
     const { cluster, b, restore, addVolume } = addedOnOneHost();
     restore();
     addVolume(b);
     b.reattach();
     cluster.expectHealthy(2);
   });
+});
+
+test('a step that was due when a peer was lost is made after the new current UUID, and so are later ones', () => {
+  const cluster = new QuorumCluster({ disks: 3 });
+  const [a, b, c] = cluster.named;
+  const confirmed = (): number => readSuperblock(placeOf(b)).diskRecord?.timeline[0]?.confirmed ?? 0;
+  cluster.promote(a);
+  cluster.write(a, 0, 1);
+  cluster.write(a, 0, 2);
+  cluster.kill(c);
+  cluster.settle();
+  for (const value of [3, 4]) {
+    const before = confirmed();
+    cluster.write(a, 0, value);
+    cluster.world.run(2000);
+    expect(confirmed()).toBeGreaterThan(before);
+    cluster.settle();
+  }
 });
