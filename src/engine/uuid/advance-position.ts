@@ -152,8 +152,12 @@ function presentPosition(device: Device): Position {
 }
 
 function isStoredEverywhere(device: Device, { uuid, reached }: Position): boolean {
+  // A report without a disk precedes the state which says that the disk has failed. That disk may return with our UUID.
   const hasStored = ({ session: { reportedPosition: report } }: PeerDevice): boolean =>
-    report?.isStored === true && report.heard.uuid === uuid && report.heard.reached >= reached;
+    report?.isStored === true &&
+    report.disk.identity !== 0 &&
+    report.heard.uuid === uuid &&
+    report.heard.reached >= reached;
   const hasDisk = (peer: PeerDevice): boolean =>
     isConnected(peer) && exchangesPositions(peer) && isKnownDisk(peer.now.pdsk);
   return isStepStored(device) && device.peerDevices.filter(hasDisk).every(hasStored);

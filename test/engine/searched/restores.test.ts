@@ -47,6 +47,11 @@ test.each([
     'three-disks-client-io-error',
     'slow-disk c 17,; lag c a 150 data,; kill b; up b; damage c',
   ],
+  [
+    'a disk that fails while it stores a step is not taken for a restored one',
+    'tiebreaker',
+    'refuse-writes a, 60000 ms; write,; reaches b: Local IO failed in drbd_md_write; refuse-writes b; mend b; expect b disk UpToDate',
+  ],
 ])('%s', (_name, layout, steps) => {
   expect(findingOn(layout, 'promise data', steps)).toBeUndefined();
 });
