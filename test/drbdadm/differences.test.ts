@@ -184,7 +184,7 @@ test('create-md works on plain files', async () => {
 
 test('without a driver version in the environment the driver is ours', async () => {
   const answer = await drbdadm('alpha', ['--version'], { DRBD_DRIVER_VERSION_OVERRIDE: '' });
-  expect(answer.stdout).toContain('DRBD_KERNEL_VERSION=9.3.3\n');
+  expect(answer.stdout).toContain('DRBD_KERNEL_VERSION=9.3.5\n');
 });
 
 test.each([

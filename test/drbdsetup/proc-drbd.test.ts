@@ -100,7 +100,7 @@ describe('the text of /proc/drbd', () => {
       ],
     });
     const lines = renderProcDrbd(snapshots, '1').split('\n');
-    expect(lines[0]).toBe('version: 9.3.3 (api:2/proto:118-124)');
+    expect(lines[0]).toBe('version: 9.3.5 (api:2/proto:118-124)');
     expect(lines.slice(2).map((line) => line.slice(0, 3))).toEqual([
       '',
       ' 3:',
@@ -116,6 +116,6 @@ describe('the text of /proc/drbd', () => {
 
   it('is printed by a command of its own', async () => {
     const { stdout, exit } = await new FakeEngine().run(['proc-drbd']);
-    expect([exit, stdout]).toEqual([0, expect.stringMatching(/^version: 9\.3\.3 .*\nGIT-hash: 0{40} .*\n$/)]);
+    expect([exit, stdout]).toEqual([0, expect.stringMatching(/^version: 9\.3\.5 .*\nGIT-hash: 0{40} .*\n$/)]);
   });
 });

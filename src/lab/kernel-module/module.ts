@@ -2,6 +2,7 @@
  * What `modprobe drbd`, `rmmod drbd` and `lsmod` are for the kernel module, for a host whose daemon has the run
  * directory /run/udrbd: the daemon starts and ends, and files that the module would make are there or gone.
  */
+import { DRIVER_VERSION } from '../../program/driver-version';
 import { createHash } from 'node:crypto';
 import fs from 'node:fs';
 import path from 'node:path';
@@ -11,8 +12,6 @@ import { programDirectory } from '../lab-host';
 /** Text of /proc/drbd, for harnesses that show it from here: there is no way to make a file in /proc. */
 const VERSION_FILE = '/run/drbd/proc_drbd';
 const RUN_DIRECTORY = '/run/udrbd';
-/** Of the module whose behaviour the daemon has. */
-const MODULE_VERSION = '9.3.3';
 const PARAMETERS = '/sys/module/drbd/parameters';
 const DEBUG_DIRECTORY = '/sys/kernel/debug/drbd';
 /** Milliseconds that the daemon may take to end. */
@@ -52,7 +51,7 @@ export async function loadModule(parameters: readonly string[]): Promise<void> {
 function versionText(): string {
   const bundle = fs.readFileSync(path.join(path.dirname(programDirectory()), 'dist', 'drbdd.cjs'));
   const digest = createHash('sha1').update(bundle).digest('hex').slice(0, 24).toUpperCase();
-  return `version: ${MODULE_VERSION} (api:2/proto:118-124)\nsrcversion: ${digest}\nTransports (api:22): tcp (${MODULE_VERSION})\n`;
+  return `version: ${DRIVER_VERSION} (api:2/proto:118-124)\nsrcversion: ${digest}\nTransports (api:22): tcp (${DRIVER_VERSION})\n`;
 }
 
 /** Ends the daemon; refuses while a resource is configured. */
