@@ -59,7 +59,8 @@ test('another node sends what the first cannot, and tells of that', () => {
   ]);
 });
 
-const message = { subject: 'udrbd: $(x)', text: 'r0 is down\n', begun: [], ended: [] };
+const fields = { subject: 'udrbd: $(x)', text: 'r0 is down\n', begun: [], ended: [] };
+const message = { ...fields, headlines: ['r0 is down'] };
 
 test('a webhook gets JSON, and a complaint does not have its path', async () => {
   const got: unknown[] = [];
@@ -73,7 +74,7 @@ test('a webhook gets JSON, and a complaint does not have its path', async () => 
   const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
   try {
     expect(await deliver(`http://me:a%40b@${host}/good`, message)).toBeUndefined();
-    expect(got).toEqual([[`Basic ${btoa('me:a@b')}`, message]]);
+    expect(got).toEqual([[`Basic ${btoa('me:a@b')}`, fields]]);
     expect(await deliver(`http://${host}/key`, message)).toBe(`the webhook at ${host} answered with 302`);
   } finally {
     server.close();

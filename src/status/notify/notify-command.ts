@@ -16,7 +16,8 @@ import { grouped } from '../make-report';
 import { findingText, headline } from '../status-text';
 import { ClusterError, loadOn, ownName, survey } from '../survey';
 import { decide, type Decision } from './decide';
-import { deliver, type Message } from './targets';
+import { type Message } from './message';
+import { deliver } from './targets';
 
 const COLUMNS = 76;
 
@@ -57,6 +58,7 @@ function messageOf(decisions: readonly Decision[]): Message {
     text: printable(
       [...texts, `Sent by ${ownName()}. 'udrbd status' on any node shows the present state.\n`].join('\n'),
     ),
+    headlines: heads.map((head) => printable(head)),
     begun,
     ended,
   };
@@ -94,7 +96,13 @@ async function test(targets: ReadonlyMap<string, string>, directory: string): Pr
   for (const [target, all] of Map.groupBy(targets.keys(), (name) => targets.get(name) ?? '')) {
     const text = `Problems of ${all.join(', ')} are reported this way.\n`;
     const failure = (
-      await deliver(target, { subject: `udrbd: test message from ${ownName()}`, text, begun: [], ended: [] })
+      await deliver(target, {
+        subject: `udrbd: test message from ${ownName()}`,
+        text,
+        headlines: [],
+        begun: [],
+        ended: [],
+      })
     )?.slice(-300);
     if (failure === undefined) say(1, `Sent a test message for ${all.join(', ')}.`);
     else failures.push(failure);

@@ -1,14 +1,7 @@
 /** Where notifications go: a mail address, a webhook or a command. */
 import { failureOf, startProgram } from '../../program/run-to-end';
-import { errorMessage } from '../../program/system-error';
-import { type ReportFinding } from '../../health/report';
-
-export interface Message {
-  readonly subject: string;
-  readonly text: string;
-  readonly begun: readonly ReportFinding[];
-  readonly ended: readonly Pick<ReportFinding, 'title' | 'resources' | 'hosts'>[];
-}
+import { type Message } from './message';
+import { post } from './webhook';
 
 const PATIENCE = 30_000;
 
@@ -50,36 +43,13 @@ function mail(to: string, { subject, text }: Message): Promise<string | undefine
   return piped(['sendmail', '-i', '--', to], 'sendmail', `${head.join('\n')}\n\n${text}`);
 }
 
-/** The path of the address is often a secret, so no complaint has it. */
-async function post(target: string, message: Message): Promise<string | undefined> {
-  const url = new URL(target);
-  const headers = new Headers({ 'content-type': 'application/json' });
-  try {
-    const login = `${decodeURIComponent(url.username)}:${decodeURIComponent(url.password)}`;
-    if (login !== ':') headers.set('authorization', `Basic ${Buffer.from(login).toString('base64')}`);
-    url.username = url.password = '';
-    const body = JSON.stringify(message);
-    // A redirection would turn it into a GET, which succeeds and delivers nothing.
-    const { ok, status } = await fetch(url, {
-      method: 'POST',
-      headers,
-      body,
-      redirect: 'manual',
-      signal: AbortSignal.timeout(PATIENCE),
-    });
-    return ok ? undefined : `the webhook at ${url.host} answered with ${status}`;
-  } catch (error) {
-    return `the webhook at ${url.host} cannot be reached: ${errorMessage((error as Error).cause ?? error)}`;
-  }
-}
-
 /** Why it has failed; undefined if it was delivered. */
 export async function deliver(target: string, message: Message): Promise<string | undefined> {
   switch (kindOfTarget(target)) {
     case 'mail':
       return mail(target, message);
     case 'webhook':
-      return post(target, message);
+      return post(target, message, PATIENCE);
     case 'command':
       return piped(['/bin/sh', '-c', target], 'the command', message.text, { SUBJECT: message.subject });
     case undefined:
