@@ -48,8 +48,12 @@ piraeus:
   enabled: true
   # In the pod network, every restart of a satellite interrupts replication.
   hostNetwork: true
-  # The operator's namespace. The chart puts certificates there, so that satellites accept only LINSTOR's controller. Empty: none.
+  # The operator's namespace. The chart puts certificates there, so that satellites accept only LINSTOR's controller.
+  # Empty: none, and port 3366 is left open to whoever reaches a node.
   tlsNamespace: piraeus-datastore
+  # Your own certificates for the satellites, as internalTLS in LinstorSatelliteConfiguration. Set cluster.spec.internalTLS too.
+  # Needed where the chart is rendered without access to the cluster, as by Argo CD.
+  satelliteTLS: {}
   # For the satellites on the nodes above, as in LinstorSatelliteConfiguration.
   storagePools: []
   # Without a request, busy pods starve a satellite. It then fails its liveness probe, and delays the daemon's reconnects, whose handlers it runs.

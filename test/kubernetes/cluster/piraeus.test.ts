@@ -107,7 +107,10 @@ test('the operator accepts the chart, and all its pods get ready', async () => {
   await kubectl('create namespace udrbd');
   await kubectl('label namespace udrbd pod-security.kubernetes.io/enforce=privileged');
   await eventually(() =>
-    on('cp', `helm template ${options} | kubectl apply --dry-run=server --validate=strict -f -`),
+    on(
+      'cp',
+      `helm template ${options} --dry-run=server | kubectl apply --dry-run=server --validate=strict -f -`,
+    ),
   );
   // As in Piraeus's guide to TLS for DRBD. Its container has no image here, so the chart has to remove it.
   await apply({

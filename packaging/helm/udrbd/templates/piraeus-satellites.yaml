@@ -10,8 +10,16 @@ spec:
   {{- with .Values.piraeus.storagePools }}
   storagePools: {{ toJson . }}
   {{- end }}
-  {{- if include "udrbd.tlsNamespace" . }}
+  {{- if .Values.piraeus.satelliteTLS }}
+  internalTLS: {{ toJson .Values.piraeus.satelliteTLS }}
+  {{- else if include "udrbd.tlsNamespace" . }}
   internalTLS: {secretName: {{ .Release.Name }}-satellite-tls}
+  {{- else if and .Values.piraeus.hostNetwork (dig "tlsNamespace" "piraeus-datastore" .Values.piraeus) }}
+  {{- fail (print
+    "Anyone who reaches port 3366 of a node could delete its volumes. The chart makes certificates for LINSTOR only if it creates the "
+    "LinstorCluster without an internalTLS of yours, and can see the operator's namespace (piraeus.tlsNamespace), which 'helm template' "
+    "and Argo CD cannot. Set piraeus.satelliteTLS and the cluster's internalTLS, as docs/kubernetes.md shows. "
+    "If you protect the port in another way, set piraeus.tlsNamespace to \"\".") }}
   {{- end }}
   podTemplate:
     spec:
