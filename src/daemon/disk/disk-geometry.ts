@@ -24,6 +24,7 @@ export interface Geometry {
   readonly discardGranularity: number;
   /** A file that keeps its space at a discard. */
   readonly isReserved?: boolean;
+  readonly isOnNfs?: boolean;
   /** Undefined for a file. */
   readonly ioSizes?: IoSizes | undefined;
   /**
@@ -37,7 +38,7 @@ export interface Geometry {
 export const ioSizesOf = (disk?: Disk & Pick<Geometry, 'ioSizes'>): IoSizes | undefined => disk?.ioSizes;
 
 /** Magic numbers of statfs(2). */
-const [TMPFS, RAMFS] = [0x01021994, 0x858458f6];
+const [TMPFS, RAMFS, NFS] = [0x01021994, 0x858458f6, 0x6969];
 const [EXT4, XFS, BTRFS] = [0xef53, 0x58465342, 0x9123683e];
 /** File systems that punch holes. The last four are f2fs, bcachefs, zfs and overlayfs. */
 const PUNCHING = [EXT4, XFS, BTRFS, TMPFS, 0xf2f52010, 0xca451a4e, 0x2fc12fc1, 0x794c7630];
@@ -80,6 +81,7 @@ async function fileGeometry(fd: number): Promise<Geometry> {
     canDiscard: PUNCHING.includes(type),
     discardGranularity: 512,
     isReserved: await isReserved(`/proc/self/fd/${fd}`),
+    ...(type === NFS && { isOnNfs: true }),
     thinPool: undefined,
   };
 }

@@ -14,7 +14,7 @@ import { dropCleanPages, setOpenFlag } from '../../system/file-calls';
 import { clearRange, type ClearingDisk, type RangeKind } from './clear-range';
 import { CommitPattern } from './commit-pattern';
 import { type CallWaiter, type DiskCalls } from './disk-calls';
-import { OpenedDisk, type OpenedFile } from './opened-disk';
+import { isLackOfRoom, OpenedDisk, type OpenedFile } from './opened-disk';
 import { SharedFlushes } from './shared-flushes';
 import { Transfer, type TransferOwner } from './transfer';
 import { TransferQueue } from './transfer-queue';
@@ -77,7 +77,7 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
     this.transfers.ended(transfer);
     if (kind === 'read') this.lookForCut();
     else if (!fua) this.changed();
-    this.complete(kind, transfer.offset, error || this.lostWrites, transfer.waiter);
+    this.complete(kind, transfer.offset, this.lostWrites || error, transfer.waiter);
   }
 
   flush(waiter: DiskWaiter): void {
@@ -90,6 +90,18 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
       this.noteFlushError(error);
       this.complete('flush', undefined, error || this.lostWrites, waiter);
     });
+  }
+  /**
+   * NFS reports a failed write-back to the next write through the page cache, and only once: repeating that write would not bring back the
+   * earlier ones. A local file system refuses the write itself, before it has taken any data.
+   */
+  override waitsForRoom(error: ErrnoCode, retry: (isGivenUp: boolean) => void): boolean {
+    if (this.isDirect || this.file.geometry.isOnNfs !== true || !isLackOfRoom(error))
+      return super.waitsForRoom(error, retry);
+    this.file.errors?.failed(this.path, 'write-back', undefined, error);
+    // Not ENOSPC, which tells the engine that the earlier writes are intact.
+    this.lostWrites ||= Errno.EIO;
+    return false;
   }
   private noteFlushError(error: ErrnoCode): void {
     if (!this.isDirect && !flushUnsupported(error)) this.lostWrites ||= error;
@@ -115,7 +127,7 @@ export class FileDisk extends OpenedDisk implements TransferOwner, ClearingDisk 
     if (!this.beginRange(kind, offset, length, waiter)) return;
     clearRange(this, kind, offset, length, (error) => {
       this.changed();
-      this.complete(kind, offset, error, waiter);
+      this.complete(kind, offset, this.lostWrites || error, waiter);
     });
   }
   allocate(mode: number, offset: number, length: number, waiter: CallWaiter): void {

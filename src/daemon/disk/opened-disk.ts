@@ -32,6 +32,8 @@ const [ENXIO, EDQUOT] = [6, 122];
 /** Milliseconds between two tries on a full file system, and for what has queued up behind them to end. */
 const [TRY_FOR_ROOM, CATCHING_UP] = [500, 10_000];
 
+export const isLackOfRoom = (error: ErrnoCode): boolean => error === Errno.ENOSPC || error === EDQUOT;
+
 export abstract class OpenedDisk implements Disk {
   readonly path: string;
   readonly blockSize: number;
@@ -139,8 +141,7 @@ export abstract class OpenedDisk implements Disk {
   /** True if the write has failed for want of space. Then `retry` is called a little later, within an input. */
   waitsForRoom(error: ErrnoCode, retry: (isGivenUp: boolean) => void): boolean {
     const { geometry, errors, queue } = this.file;
-    if ((error !== Errno.ENOSPC && error !== EDQUOT) || geometry.kind === 'block-device' || this.isAbandoned)
-      return false;
+    if (!isLackOfRoom(error) || geometry.kind === 'block-device' || this.isAbandoned) return false;
     if (!this.isOutOfRoom) errors?.waitsForRoom(this.path);
     this.lackedRoomAt = performance.now();
     queue.after(TRY_FOR_ROOM, { onTimer: () => retry(this.isAbandoned || this.lookForCut()) });

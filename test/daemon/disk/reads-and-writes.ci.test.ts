@@ -6,6 +6,7 @@ import * as fc from 'fast-check';
 import { type DiskIo } from '../../../src/daemon/disk/disk-settings';
 import { FileDisks } from '../../../src/daemon/disk/file-disks';
 import { InputQueue } from '../../../src/daemon/network/input-queue';
+import { type FileDisk } from '../../../src/daemon/disk/file-disk';
 import { type Disk, Errno } from '../../../src/engine/ports';
 import { asRoot, Storage } from '../../storage';
 import { until } from '../../until';
@@ -185,6 +186,18 @@ describe('where direct I/O is not possible', () => {
       `disk ${file}: using the page cache, because its size is not a multiple of 4096 bytes`,
     ]);
   });
+
+  asRoot(
+    'on NFS, no room for a write fails all that follows, since it may be the error of earlier ones',
+    async () => {
+      const folder = storage.ext4(storage.loop(storage.image(16 * MiB)));
+      const disk = await mustOpen(disksBy.cached, storage.image(64 * MiB, folder));
+      opened.push(disk);
+      Object.assign((disk as FileDisk).file.geometry, { isOnNfs: true });
+      expect(await diskDone((w) => disk.write(0, Buffer.alloc(20 * MiB, 1), false, w))).toBe(Errno.EIO);
+      expect(await diskDone((w) => disk.flush(w))).not.toBe(0);
+    },
+  );
 
   asRoot('a failed write-back is found without a flush, and fails all that follows', async () => {
     const pool = storage.tmpfs(MiB);
