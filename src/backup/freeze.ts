@@ -27,7 +27,7 @@ export async function fileSystemsToFreeze(subject: Subject): Promise<readonly Op
     throw new SetupError(
       `--freeze finds no file system of ${resource.name} mounted on ${host}. Run it where that is mounted, or leave --freeze out`,
     );
-  const openers = await control.openers();
+  const openers = await control.openers(resource.name);
   for (const { minor, volume } of devices.filter(
     (one) => !found.some(({ minors }) => minors.includes(one.minor)),
   )) {

@@ -1,6 +1,6 @@
 // The tools' end of the control socket: pipelined requests, dumps, event streams, starting the daemon on demand.
 import net from 'node:net';
-import { type ControlEvent } from '../contract/events';
+import { type ControlEvent, dumpEvents } from '../contract/events';
 import { type JournalEntry } from '../contract/journal';
 import { type DeviceOpener } from '../contract/openers';
 import {
@@ -101,6 +101,8 @@ export class ControlClient {
   private unsent = '';
   private readonly patience = new Alarm(() => this.giveUp());
   private reader: EventReader | undefined;
+  /** The id of the request for events that is not answered yet. */
+  private awaitedDump: number | undefined;
   private failure: ControlError | undefined;
   private onHello: ((identity: DaemonIdentity) => void) | undefined;
   private onFailed: ((error: ControlError) => void) | undefined;
@@ -171,9 +173,10 @@ export class ControlClient {
     return (await this.ask({ type: 'reload', command }, 'reply', timeoutMs)).reply;
   }
 
-  /** Who has devices open. Throws as `journal` does. */
-  async openers(timeoutMs = PATIENCE): Promise<readonly DeviceOpener[]> {
-    return (await this.ask({ type: 'openers' }, 'openers', timeoutMs)).openers;
+  /** Who has the devices of one resource open, or of all. Throws as `journal` does. */
+  async openers(resource?: string, timeoutMs = PATIENCE): Promise<readonly DeviceOpener[]> {
+    const question = { type: 'openers', ...(resource !== undefined && { resource }) } as const;
+    return (await this.ask(question, 'openers', timeoutMs)).openers;
   }
 
   private ask<Type extends ServerMessage['type']>(
@@ -204,17 +207,30 @@ export class ControlClient {
     this.send(encodeMessage({ ...question, id }));
   }
 
-  /** Starts or repeats a stream of events on this connection; `live` false: only the dump. */
-  events(live: boolean, reader: EventReader): void {
+  /** Starts or repeats a stream of events on this connection; `live` false: only the dump, and with `resource` only of that one. */
+  events(live: boolean, reader: EventReader, resource?: string): void {
     this.reader = reader;
     const failure = this.failure;
     if (failure !== undefined) {
       setImmediate(() => reader.onClosed(failure));
       return;
     }
-    const id = this.nextId++;
+    if (!live && resource !== undefined) return this.dumpAsEvents(resource, reader);
+    // A dump that is still to come is later than any loss that we have heard of.
+    if (this.awaitedDump !== undefined) return;
+    const id = (this.awaitedDump = this.nextId++);
     this.socket.ref();
     this.send(encodeMessage({ type: 'events', id, live }));
+  }
+  /** It concerns only the worker that has the resource. */
+  private dumpAsEvents(resource: string, reader: EventReader): void {
+    const onAnswer: Waiter['onAnswer'] = (_, parts) => {
+      for (const event of parts.flatMap(dumpEvents)) reader.onEvent(event, 0);
+      reader.onDumpEnd();
+    };
+    this.exchange(dumpQuestion(resource), PATIENCE, onAnswer, (error) => {
+      if (error instanceof ControlError) this.fail(error);
+    });
   }
 
   /** Stops reading for a while: the daemon's queue fills, then it drops events. */
@@ -329,7 +345,10 @@ export class ControlClient {
       this.rest();
       if (message.type === 'skipped') waiter.onFailure(new RequestSkipped());
       else waiter.onAnswer(message, waiter.parts);
-    } else if (message.type === 'dump-end') this.reader?.onDumpEnd();
+    } else if (message.type === 'dump-end' && message.id === this.awaitedDump) {
+      this.awaitedDump = undefined;
+      this.reader?.onDumpEnd();
+    }
   }
 
   private fail(error: ControlError): void {

@@ -62,8 +62,8 @@ export type ClientMessage =
   | { readonly type: 'facts'; readonly id: number; readonly resource?: string }
   /** The daemon is to become the one that this command starts; answered with `reply`, by whichever serves afterwards. */
   | { readonly type: 'reload'; readonly id: number; readonly command: readonly string[] }
-  /** Who has devices open; answered with `openers`. */
-  | { readonly type: 'openers'; readonly id: number }
+  /** Who has the devices of one resource open, or of all; answered with `openers`. */
+  | { readonly type: 'openers'; readonly id: number; readonly resource?: string }
   /**
    * State as `exists` events and a `dump-end`; with `live` followed by every later event, without a gap. May be
    * sent again on the same connection for a fresh dump.
@@ -90,12 +90,12 @@ export type ServerMessage =
   /** Of each device the newest ones. */
   | { readonly type: 'openers'; readonly id: number; readonly openers: readonly DeviceOpener[] }
   | { readonly type: 'part'; readonly id: number; readonly snapshot: ResourceSnapshot }
-  /** `seq` counts the live events of the daemon while anybody follows them; events of a dump have seq 0. */
+  /** `seq` counts the live events that this client is sent, without a gap; events of a dump have seq 0. */
   | { readonly type: 'event'; readonly seq: number; readonly event: ControlEvent }
   | { readonly type: 'dump-end'; readonly id: number }
   /** Nothing was done: what comes before it in its chain failed. */
   | { readonly type: 'skipped'; readonly id: number }
-  /** The reader was too slow: this many events were dropped. It should ask for a fresh dump. */
+  /** At least so many events have not reached the reader. It gets no more until it asks for a fresh dump. */
   | { readonly type: 'overrun'; readonly lost: number }
   /** The server is about to close this connection, and why. */
   | { readonly type: 'closing'; readonly reason: string };

@@ -173,7 +173,7 @@ export const clientMessageSchema: Schema = {
     'disk-state': { id: count, 'place?': place, minor: whole },
     journal: { id: count, resource: text },
     facts: { id: count, 'resource?': text },
-    openers: { id: count },
+    openers: { id: count, 'resource?': text },
     reload: { id: count, command: list(text) },
     events: { id: count, live: flag },
   }),

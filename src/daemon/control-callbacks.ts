@@ -1,4 +1,5 @@
 /** What a worker does with its clients' requests and questions. */
+import { whyNoRoomForResource } from './process/descriptor-limit';
 import { UserSuspensions } from './user-suspensions';
 import { type ControlServer, type ControlServerCallbacks } from './control/server';
 import { ErrorCode, isSuccess } from '../contract/codes';
@@ -37,6 +38,9 @@ const STOPPING = refuse(
   'The daemon is stopping. Bring the resource up when it has ended.',
 );
 
+/** Not `attach` and `connect`: they may repair a resource that runs, and the reserve is for that. */
+const NEED_DESCRIPTORS: ReadonlySet<string> = new Set(['new-resource', 'new-minor', 'new-peer']);
+
 /** Carries out a request for one of this worker's resources. */
 export function ownRequests(
   settings: DaemonSettings,
@@ -47,7 +51,9 @@ export function ownRequests(
   const suspensions = new UserSuspensions((minor) => [...host.snapshots({ minor })][0], ask);
   return (request, respond, caller) => {
     later.restarts?.onRequest(request);
-    if (request.command === 'new-resource' && later.restarts?.hasEnded === true) respond(STOPPING);
+    const shortage = NEED_DESCRIPTORS.has(request.command) ? whyNoRoomForResource() : undefined;
+    if (shortage !== undefined) respond(refuse(ErrorCode.InvalidRequest, `Refused: ${shortage}.`));
+    else if (request.command === 'new-resource' && later.restarts?.hasEnded === true) respond(STOPPING);
     else if (request.command === 'new-path') namespaces.newPath(request, caller, respond);
     else if (request.command === 'new-minor')
       ask(request, (reply) =>
@@ -85,6 +91,7 @@ export function controlCallbacks(
   return {
     others: {
       concerned: (scope) => later.workers?.concerned(scope) ?? [],
+      noteDump: () => later.workers?.noteDump(),
       inOrder: (resources) => later.workers?.inOrder(resources) ?? [...resources],
     },
     onRequest: (request, respond, caller) => {

@@ -58,7 +58,7 @@ function shared(client: ControlClient): SharedConnection {
     request: (request, timeoutMs, place) => client.request(request, timeoutMs, place),
     dump: (scope, timeoutMs, place) => client.dump(scope, timeoutMs, place),
     diskState: (minor, timeoutMs, place) => client.diskState(minor, timeoutMs, place),
-    events: (live, reader) => client.events(live, reader),
+    events: (live, reader, resource) => client.events(live, reader, resource),
     close: () => undefined,
   };
 }
@@ -125,8 +125,8 @@ class ChainedConnection implements SharedConnection {
   diskState(minor: number, timeoutMs?: number): Promise<number | undefined> {
     return this.connection.diskState(minor, timeoutMs, this.place);
   }
-  events(live: boolean, reader: EventReader): void {
-    this.connection.events(live, reader);
+  events(live: boolean, reader: EventReader, resource?: string): void {
+    this.connection.events(live, reader, resource);
   }
   close(): void {
     this.connection.close();

@@ -96,7 +96,7 @@ function follow(invocation: Invocation, connection: ControlConnection): Promise<
     };
     const start = (meaning: 'initial' | 'update' | 'resync'): void => {
       printer.beginDump(meaning);
-      connection.events(live, reader);
+      connection.events(live, reader, context.resource);
     };
     const guard = (action: () => void): void => {
       try {

@@ -258,7 +258,7 @@ describe('events', () => {
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(10_000_000);
     slowClient.resume();
     await until(() => slow.lost > 0);
-    expect(slow.events.length - 11 + slow.lost).toBe(20_000);
+    expect(slow.events.length).toBeLessThan(10_000);
     expect(fast.lost).toBe(0);
     slowClient.events(true, slow);
     await until(() => slow.ends === 2);

@@ -211,3 +211,20 @@ withDevices('no command takes a host for empty whose first worker was killed wit
     TWO,
   ),
 );
+
+withDevices('a worker that hangs holds up no question about the resources of another', () =>
+  DeviceLab.run(
+    '--resources 2 --size 8M',
+    async (lab) => {
+      const hanging = pidOf(lab, 'r1');
+      process.kill(hanging, 'SIGSTOP');
+      try {
+        expect(await lab.sh('on alpha timeout 25 drbdadm why r0')).toContain('r0');
+        expect(namesIn(await lab.sh('on alpha timeout 25 drbdsetup events2 --now r0'))).toEqual(['r0']);
+      } finally {
+        process.kill(hanging, 'SIGCONT');
+      }
+    },
+    TWO,
+  ),
+);

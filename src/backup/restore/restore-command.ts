@@ -51,7 +51,7 @@ async function mustBeFree({ control, resource: { name }, devices, host, director
       `${name} may be in use on ${peerName(rival)}, which is Primary, too. Demote that first`,
     );
   for (const deadline = performance.now() + OPENERS_LEAVE; ; await pause(100)) {
-    const openers = (await control.openers()).filter((opener) =>
+    const openers = (await control.openers(name)).filter((opener) =>
       devices.some(({ minor }) => minor === opener.minor),
     );
     if (openers.length === 0) return;

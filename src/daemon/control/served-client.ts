@@ -1,6 +1,5 @@
 /** One client of the control socket, as the daemon serves it. */
 import type net from 'node:net';
-import { dumpEvents } from '../../contract/events';
 import {
   MAX_CLIENT_MESSAGE,
   type ChainPlace,
@@ -22,6 +21,7 @@ import { type ResourceFacts } from '../../contract/refusals';
 import { type WorkerQuestion } from '../../contract/between-workers';
 import { type JournalEntry } from '../../contract/journal';
 import { namespaceOfSocket } from '../../system/network-namespaces';
+import { EventFeed, type FeedOutlet } from './event-feed';
 import { gather, gatherSnapshots, type OtherWorker, type Snapshots } from './other-workers';
 
 /** Who has sent a request. */
@@ -74,9 +74,8 @@ function dumpScope(message: { resource?: string; minor?: number }): DumpScope | 
   return message.minor === undefined ? message.resource : { minor: message.minor };
 }
 
-export class Client {
-  private live = false;
-  private lost = 0;
+export class Client implements FeedOutlet {
+  private readonly feed: EventFeed;
   private unanswered = 0;
   private ended = false;
   private held = false;
@@ -91,10 +90,6 @@ export class Client {
   private delayedLength = 0;
   /** Messages that arrived while the client's answers, unread by it, filled its share of memory. */
   private readonly waiting: string[] = [];
-  /** Outstanding bytes up to which events are queued: a dump does not count against its reader. */
-  private allowance: number;
-  /** While a dump for its events is gathered: the workers that have answered, and their events since. */
-  private early: { readonly workers: Set<OtherWorker>; readonly lines: string[] } | undefined;
   /** It is the first worker, and is sent news. */
   isFirstWorker = false;
 
@@ -106,13 +101,12 @@ export class Client {
     private readonly journal: Journal,
     private readonly onFollows: () => void,
   ) {
-    this.allowance = backlog;
+    this.feed = new EventFeed(this, backlog);
     socket.on('data', (chunk: Buffer) => {
       if (!this.ended && !this.reader.push(chunk)) {
         this.end(`a control message is longer than ${MAX_CLIENT_MESSAGE} bytes`);
       }
     });
-    socket.on('drain', () => this.onDrained());
     socket.on('error', () => socket.destroy());
   }
 
@@ -142,10 +136,7 @@ export class Client {
   }
   /** Events have not reached it. */
   reportLoss(): void {
-    if (this.held) return;
-    if (this.early !== undefined) return void (this.lost += 1);
-    if (this.follows) this.send({ type: 'overrun', lost: this.lost + 1 });
-    this.lost = 0;
+    if (!this.held && !this.ended) this.feed.reportLoss();
   }
   /** Undefined if it cannot be handed over: it has gone, or is in the middle of an answer that it does not read. */
   describe(): KeptClient | undefined {
@@ -159,7 +150,7 @@ export class Client {
   }
   adopt({ follows, reloadId, unread }: KeptClient): void {
     this.held = true;
-    this.live = follows;
+    this.feed.isLive = follows;
     this.reloadId = reloadId;
     this.reader.push(Buffer.from(unread, 'base64'));
   }
@@ -170,7 +161,7 @@ export class Client {
 
   /** Whether it wants events at all. */
   get follows(): boolean {
-    return this.live && !this.ended;
+    return this.feed.isLive && !this.ended;
   }
 
   send(message: ServerMessage): void {
@@ -178,7 +169,7 @@ export class Client {
   }
 
   /** What is said in one turn goes out together, but nobody shall wait for the end of a long one. */
-  private write(text: string): void {
+  write(text: string): void {
     if (this.unsent === '') process.nextTick(() => this.sendAll());
     this.unsent += text;
     if (this.unsent.length >= LITTLE && !this.socket.writableNeedDrain) this.sendAll();
@@ -189,28 +180,25 @@ export class Client {
     this.unsent = '';
     if (text === '' || this.socket.destroyed) return;
     const ready = this.callbacks.beforeSending?.();
-    if (ready === undefined && this.delayed === undefined) return void this.socket.write(text);
+    if (ready === undefined && this.delayed === undefined)
+      return void this.socket.write(text, this.onWritten);
     this.delayedLength += text.length;
     const delayed = Promise.all([ready, this.delayed]).then(() => {
       if (this.delayed === delayed) this.delayed = undefined;
       this.delayedLength -= text.length;
-      if (!this.socket.destroyed && this.socket.write(text) && this.delayedLength === 0) this.onDrained();
+      if (!this.socket.destroyed) this.socket.write(text, this.onWritten);
     });
     this.delayed = delayed;
   }
 
   /** What is on its way to the client, bytes or as good as that. */
-  private get outstanding(): number {
+  get outstanding(): number {
     return this.socket.writableLength + this.unsent.length + this.delayedLength;
   }
 
-  /** `line` is the encoded event message, the same for every reader. */
-  publish(line: string, from?: OtherWorker): void {
-    if (!this.follows || this.held) return;
-    if (this.early !== undefined) {
-      if (from !== undefined && this.early.workers.has(from)) this.early.lines.push(line);
-    } else if (this.lost > 0 || this.outstanding > this.allowance) this.lost += 1;
-    else this.write(line);
+  /** See `EventFeed.publish`. */
+  publish(event: string, from?: OtherWorker): void {
+    if (!this.held && !this.ended) this.feed.publish(event, from);
   }
 
   end(reason: string): void {
@@ -224,21 +212,24 @@ export class Client {
     setTimeout(() => this.socket.destroy(), 1000).unref();
   }
 
-  private onDrained(): void {
-    this.allowance = this.backlog;
-    if (this.lost > 0 && this.early === undefined) {
-      const lost = this.lost;
-      this.lost = 0;
-      this.send({ type: 'overrun', lost });
-    }
-    this.takeUp();
+  /** As `end`, but its descriptor is free at once. */
+  turnAway(reason: string): void {
+    this.ended = true;
+    this.socket.write(encodeMessage({ type: 'closing', reason }));
+    this.socket.destroy();
   }
+
+  private readonly onWritten = (): void => {
+    if (this.outstanding > 0 || this.socket.destroyed) return;
+    this.feed.onDrained();
+    this.takeUp();
+  };
 
   /** True while nothing more may be asked: too much is unread or unanswered. */
   private get isFull(): boolean {
     return (
       this.held ||
-      this.early !== undefined ||
+      this.feed.isGathering ||
       this.outstanding > this.backlog ||
       this.unanswered >= MAX_UNANSWERED
     );
@@ -281,7 +272,7 @@ export class Client {
       case 'dump':
         return this.inOrder(id, message.place, (done) =>
           this.withSnapshots(dumpScope(message), (snapshots) => {
-            this.sendDump(snapshots, id, (snapshot) => encodeMessage({ type: 'part', id, snapshot }));
+            this.sendDump(snapshots, id);
             done(true);
           }),
         );
@@ -292,7 +283,7 @@ export class Client {
       case 'facts':
         return this.sendFacts(message.resource, id);
       case 'openers':
-        return this.sendOpeners(id);
+        return this.sendOpeners(message.resource, id);
       case 'events':
         return this.beginEvents(message.live, id);
       case 'reload':
@@ -318,28 +309,18 @@ export class Client {
   private withSnapshots(
     scope: DumpScope | undefined,
     use: (snapshots: Iterable<ResourceSnapshot>) => void,
-    onDumped?: (worker: OtherWorker) => void,
   ): void {
-    gatherSnapshots(this.callbacks, scope, this.answering(use), onDumped);
+    gatherSnapshots(this.callbacks, scope, this.answering(use));
   }
 
   private beginEvents(live: boolean, id: number): void {
-    const early = { workers: new Set<OtherWorker>(), lines: [] };
-    [this.live, this.lost] = [live, 0];
+    this.feed.isLive = live;
     this.onFollows();
-    this.early = early;
-    const use = (snapshots: Iterable<ResourceSnapshot>): void => {
-      this.early = undefined;
-      this.sendDump(snapshots, id, (snapshot) =>
-        dumpEvents(snapshot)
-          .map((event) => encodeMessage({ type: 'event', seq: 0, event }))
-          .join(''),
-      );
-      this.write(early.lines.join(''));
-      this.allowance = this.backlog + this.outstanding;
-      if (this.lost > 0) this.reportLoss();
-    };
-    this.withSnapshots(undefined, use, (worker) => early.workers.add(worker));
+    this.feed.sendDump(
+      this.callbacks,
+      id,
+      this.answering<void>(() => undefined),
+    );
   }
 
   private sendJournal(resource: string, id: number): void {
@@ -368,12 +349,15 @@ export class Client {
     );
   }
 
-  private sendOpeners(id: number): void {
+  private sendOpeners(resource: string | undefined, id: number): void {
     gather(
-      this.callbacks.others?.concerned(),
+      this.callbacks.others?.concerned(resource),
       (worker) => worker.openers(),
       () => this.callbacks.openers?.() ?? [],
-      this.answering((openers) => this.send({ type: 'openers', id, openers })),
+      this.answering((all) => {
+        const openers = all.filter((one) => one.resource === (resource ?? one.resource));
+        this.send({ type: 'openers', id, openers });
+      }),
     );
   }
 
@@ -409,14 +393,10 @@ export class Client {
     });
   }
 
-  private sendDump(
-    snapshots: Iterable<ResourceSnapshot>,
-    id: number,
-    encode: (snapshot: ResourceSnapshot) => string,
-  ): void {
+  private sendDump(snapshots: Iterable<ResourceSnapshot>, id: number): void {
     let piece = '';
     for (const snapshot of snapshots) {
-      piece += encode(snapshot);
+      piece += encodeMessage({ type: 'part', id, snapshot });
       if (piece.length < PIECE) continue;
       this.write(piece);
       piece = '';

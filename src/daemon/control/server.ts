@@ -11,7 +11,7 @@ import { type MetricsPlace, readMetricsPlace } from '../../metrics/metrics-place
 import { type ControlReply } from '../../contract/requests';
 import { HostPlace, type KeptPlace } from '../../host-files/host-place';
 import { journalOf } from '../../host-files/journal';
-import { encodeMessage } from '../../channel/message-codec';
+import { roomAfter, usedUp } from '../process/descriptor-limit';
 import { Client, type ControlServerCallbacks, type KeptClient } from './served-client';
 import { NEWS } from '../../contract/between-workers';
 import { type OtherWorker } from './other-workers';
@@ -45,7 +45,6 @@ const IDLE = 1000;
 
 export class ControlServer {
   private readonly clients = new Set<Client>();
-  private sequence = 0;
   private followed = false;
   private metrics: MetricsServer | undefined;
 
@@ -81,12 +80,9 @@ export class ControlServer {
 
   /** Sends an event to every reader. `from`: it is not this worker's own. */
   publish(event: ControlEvent, from?: OtherWorker): void {
-    this.sequence += 1;
-    let line: string | undefined;
-    for (const client of this.clients) {
-      if (client.follows)
-        client.publish((line ??= encodeMessage({ type: 'event', seq: this.sequence, event })), from);
-    }
+    let text: string | undefined;
+    for (const client of this.clients)
+      if (client.follows) client.publish((text ??= JSON.stringify(event)), from);
   }
   /** Events of another worker were lost: every reader is to ask for a fresh dump. */
   reportLoss(): void {
@@ -140,10 +136,9 @@ export class ControlServer {
   private accept(socket: net.Socket, fd: number, callbacks: ControlServerCallbacks): void {
     const { maxClients = 512, nodeName, release } = this.options;
     const client = this.clientOf(socket, fd, callbacks);
-    if (this.clients.size >= maxClients && !this.makeRoom()) {
-      client.end('too many clients');
-      return;
-    }
+    const { limit, reserved } = roomAfter(fd, 'command');
+    if ((reserved || this.clients.size >= maxClients) && !this.makeRoom())
+      return client.turnAway(reserved ? `too many clients: ${usedUp(limit)}` : 'too many clients');
     this.add(client, socket, callbacks);
     client.send({ type: 'hello', version: CONTRACT_VERSION, pid: process.pid, nodeName, release });
   }
@@ -167,7 +162,7 @@ export class ControlServer {
     let idlest: Client | undefined;
     for (const client of this.clients) if (client.idle > (idlest?.idle ?? IDLE)) idlest = client;
     if (idlest === undefined) return false;
-    idlest.end('the daemon has too many clients, and closed this idle connection');
+    idlest.turnAway('the daemon has too many clients, and closed this idle connection');
     this.clients.delete(idlest);
     return true;
   }

@@ -9,7 +9,7 @@ import { boundTcpSocket, ListeningSocket, listenPrivately } from '../../system/l
 import { duplicate } from '../../system/descriptors';
 import { readIpAddress } from '../../system/socket-address';
 import { type Accepted } from '../../system/sockets';
-import { roomAfter } from '../process/descriptor-limit';
+import { roomAfter, usedUp } from '../process/descriptor-limit';
 import { type InputQueue } from '../network/input-queue';
 import { slabPool } from '../network/receive-memory';
 import { TcpStream } from '../network/tcp-stream';
@@ -132,12 +132,10 @@ export class NbdServer {
   }
   /** Tools, disks and peers need descriptors, too. */
   private hasRoom(fd: number): boolean {
-    const { limit, scarce, reserved } = roomAfter(fd);
+    const { limit, scarce, reserved } = roomAfter(fd, 'user');
     if (scarce && performance.now() > this.lastWarning + WARN_AGAIN) {
       this.lastWarning = performance.now();
-      this.onError(
-        `the daemon's file descriptors are used up (limit ${limit}): clients are turned away. Raise the limit (LimitNOFILE, ulimit -n)`,
-      );
+      this.onError(`clients are turned away: ${usedUp(limit)}`);
     }
     return !reserved;
   }

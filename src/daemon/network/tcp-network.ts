@@ -25,6 +25,7 @@ import { type Accepted, connect, optionOf, prepared } from '../../system/sockets
 import { type DescriptorWatch, watchDescriptor } from '../../system/watch-descriptor';
 import { type InputQueue } from './input-queue';
 import { type NamedNamespace, stillExists } from '../namespaces/named-namespace';
+import { roomAfter } from '../process/descriptor-limit';
 import { errnoOf } from '../os-error';
 import { encryptStream, whyNotEncrypted } from './peer-encryption';
 import { type Slab, slabPool } from './receive-memory';
@@ -61,6 +62,7 @@ class TcpListener implements Listener {
     }
   }
   private accept({ fd, from }: Accepted): void {
+    if (roomAfter(fd, 'peer').reserved) return fs.closeSync(fd);
     const remote: Endpoint = { ...this.local, ...readIpAddress(from) };
     const stream = this.streamOf(fd, remote);
     this.queue.input(() => {

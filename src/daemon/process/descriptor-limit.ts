@@ -4,9 +4,15 @@
  */
 import fs from 'node:fs';
 
-/** Kept for disks, peers and tools where there is enough to share. */
-const RESERVE = 64;
-const ENOUGH = 4 * RESERVE;
+/**
+ * Descriptors that each kind of newcomer has to leave, where there are enough to share. The last ones are for the resources that run: their
+ * votes and records, and their peers when those reconnect. Commands come before new users, since one may take a resource down.
+ */
+const RESERVES = { resource: 96, user: 64, command: 32, peer: 16 } as const;
+const ENOUGH = 256;
+
+export const usedUp = (limit: number): string =>
+  `the daemon's file descriptors are used up (limit ${limit}). Raise the limit (LimitNOFILE, ulimit -n)`;
 
 function readLimit(): number {
   try {
@@ -26,12 +32,24 @@ export interface Room {
   readonly limit: number;
   /** There are hardly any left. */
   readonly scarce: boolean;
-  /** What is left is not for clients. */
+  /** What is left is not for this kind of newcomer. */
   readonly reserved: boolean;
 }
 /** After `fd` was opened. */
-export function roomAfter(fd: number, limit = (known ??= readLimit())): Room {
+export function roomAfter(fd: number, kind: keyof typeof RESERVES, limit = (known ??= readLimit())): Room {
   const left = limit - 1 - fd;
-  const reserve = hasReserve(limit) ? RESERVE : 0;
+  const reserve = hasReserve(limit) ? RESERVES[kind] : 0;
   return { limit, scarce: left <= reserve, reserved: left < reserve };
+}
+
+/** Why no further resource, volume or peer can be taken on; undefined if it can. */
+export function whyNoRoomForResource(): string | undefined {
+  const limit = (known ??= readLimit());
+  try {
+    const fd = fs.openSync('/dev/null', 'r');
+    fs.closeSync(fd);
+    return roomAfter(fd, 'resource').reserved ? usedUp(limit) : undefined;
+  } catch {
+    return usedUp(limit);
+  }
 }

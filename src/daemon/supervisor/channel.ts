@@ -61,17 +61,12 @@ export class Channel<In, Out> {
   send(message: Out, fd?: number): void {
     if (this.watch === undefined) return;
     const text = JSON.stringify(message);
-    if (Buffer.byteLength(text) <= LONGEST_MESSAGE) return this.put({ text, fd });
-    const file = memoryFile(text);
-    this.put({ text: IN_FILE, fd: file });
-    fs.closeSync(file);
-  }
-  private put(message: Message): void {
-    if (this.unsent.length === 0 && this.trySend(message)) return;
-    this.unsent.push({
-      text: message.text,
-      fd: message.fd === undefined ? undefined : duplicate(message.fd),
-    });
+    if (this.unsent.length === 0 && this.trySend({ text, fd })) return;
+    try {
+      this.unsent.push({ text, fd: fd === undefined ? undefined : duplicate(fd) });
+    } catch (error) {
+      process.stderr.write(`drbdd: a descriptor will not outlast a crash: ${errorMessage(error)}\n`);
+    }
     this.retry ??= setTimeout(() => this.sendRest(), RETRY);
   }
   private sendRest(): void {
@@ -81,8 +76,21 @@ export class Channel<In, Out> {
   }
   /** False: later. That the other end has gone is noticed by reading. */
   private trySend(message: Message): boolean {
+    if (Buffer.byteLength(message.text) > LONGEST_MESSAGE) return this.trySendInFile(message.text);
     const errno = -sendMessage(this.fd, message, 'now');
     return errno !== EAGAIN && errno !== ETOOMANYREFS;
+  }
+  /** Descriptors or memory may be short for a while, which is no reason to end everybody's I/O. */
+  private trySendInFile(text: string): boolean {
+    let file: number;
+    try {
+      file = memoryFile(text);
+    } catch {
+      return false;
+    }
+    const isSent = this.trySend({ text: IN_FILE, fd: file });
+    fs.closeSync(file);
+    return isSent;
   }
   private forgetFirst(): void {
     const fd = this.unsent.shift()?.fd;

@@ -16,11 +16,12 @@ import { refuse } from '../../engine/admin/answer';
 import { isServed } from '../../host-files/host-lock';
 import { runningPid } from '../../host-files/run-directory';
 import { ControlError } from '../../program/control-error';
-import { type OtherWorker } from '../control/other-workers';
+import { type OtherWorker, type ResourceDump } from '../control/other-workers';
 import { type Caller } from '../control/served-client';
 import { foreignNamespaces } from '../namespaces/path-namespaces';
 import { hasSupervisor } from '../process/main-process';
 import { HURRY, readStubborn, sendSignal, STOP } from '../process/stop-signals';
+import { LastKnownState } from './last-known-state';
 
 /** Milliseconds between two looks. */
 const LOOK = 10;
@@ -49,6 +50,7 @@ export class FurtherWorker implements OtherWorker {
   private waiting: (() => void)[] = [];
   private stage: 'serving' | 'ending' | 'gone' = 'serving';
   private hasGap = false;
+  private state: LastKnownState | undefined;
   private stubborn: readonly string[] = [];
 
   constructor(
@@ -61,6 +63,14 @@ export class FurtherWorker implements OtherWorker {
 
   get isEnding(): boolean {
     return this.stage !== 'serving';
+  }
+
+  get isKnown(): boolean {
+    return this.state !== undefined;
+  }
+  lastKnown(): readonly ResourceDump[] {
+    if (this.state === undefined) this.hasGap = true;
+    return this.state?.dumps() ?? [];
   }
 
   private async connect(): Promise<void> {
@@ -91,10 +101,13 @@ export class FurtherWorker implements OtherWorker {
     client.events(true, {
       onEvent: (event, seq) => {
         events.push(event);
-        if (seq !== 0 && !event.continues) this.listener.onEvents(events.splice(0));
+        if (seq === 0 || event.continues) return;
+        for (const one of events) this.state?.apply(one);
+        this.listener.onEvents(events.splice(0));
       },
       onDumpEnd: () => {
         this.client = client;
+        this.state = new LastKnownState(events);
         this.listener.onDump(events.splice(0), this.hasGap);
         this.goOn();
       },
@@ -107,7 +120,7 @@ export class FurtherWorker implements OtherWorker {
     });
   }
   private giveUp(): void {
-    this.stage = 'gone';
+    [this.stage, this.state] = ['gone', undefined];
     this.stubborn = readStubborn(this.folder);
     fs.rmSync(this.folder, { recursive: true, force: true });
     this.listener.onGone();

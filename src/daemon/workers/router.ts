@@ -27,6 +27,8 @@ export interface WorkerPool {
   choices(): readonly number[];
   /** Starts it unless it runs. False if that is not possible. */
   start(worker: number): boolean;
+  /** Readers of events may have another state than the host. */
+  reportLoss(): void;
   readonly isSingle: boolean;
   /** Where the block devices' nodes are. */
   readonly nodeDirectory: string;
@@ -56,11 +58,17 @@ export class Router {
   private readonly held = new Map<PlacedResource, (() => void)[]>();
   /** Readers are not told that they go down and come up. */
   readonly moving = new Set<string>();
+  private dumps = 0;
 
   constructor(
     private readonly placement: Placement,
     private readonly pool: WorkerPool,
   ) {}
+
+  /** A dump may show a resource in the middle of its move. */
+  noteDump(): void {
+    this.dumps++;
+  }
 
   route(request: ControlRequest, respond: Respond, caller: Caller): void {
     const scope = 'resource' in request ? request.resource : { minor: request.minor };
@@ -174,11 +182,13 @@ export class Router {
       disk ? [{ command: 'attach', minor, ...disk }] : [],
     );
     this.moving.add(placed.name);
+    const { dumps } = this;
     let reply = await ask({ command: 'down', resource: placed.name });
     if (isSuccess(reply.code)) placed.worker = worker;
     for (const request of [...objectRequests(snapshot), ...attaches])
       if (isSuccess(reply.code)) reply = await ask(request);
     this.moving.delete(placed.name);
+    if (!isSuccess(reply.code) || dumps !== this.dumps) this.pool.reportLoss();
     this.placement.end(placed, keepsItPlaced);
     return isSuccess(reply.code) ? undefined : reply;
   }

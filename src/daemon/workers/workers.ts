@@ -128,6 +128,12 @@ export class Workers implements OtherWorkers, WorkerPool {
     const orderOf = ({ name }: Item): number => this.placement.find(name)?.order ?? Number.MAX_SAFE_INTEGER;
     return resources.toSorted((one, two) => orderOf(one) - orderOf(two));
   }
+  noteDump(): void {
+    this.router.noteDump();
+  }
+  reportLoss(): void {
+    this.context.control.reportLoss();
+  }
   choices(): readonly number[] {
     const most = this.isStopping ? 1 : mostWorkers(this.context.directory, this.context.environment);
     const all = Array.from({ length: most }, (_, index) => FIRST_WORKER + index);
@@ -159,7 +165,7 @@ export class Workers implements OtherWorkers, WorkerPool {
         if (hasGap) this.reportLost(number, events);
         waitsForCommand = false;
         this.placement.replace(number, events);
-        if (hasGap) control.reportLoss();
+        if (hasGap || events.length > 0) control.reportLoss();
         this.dealer.greet(number);
         this.endIfIdle(worker);
       },

@@ -99,6 +99,9 @@ function spaceOf(
   return new Map(disks.map(([name, paths]) => [name, paths.flatMap(([volume, path]) => find(volume, path))]));
 }
 
+/** Milliseconds. */
+const PATIENCE_WITH_OTHERS = 3000;
+
 export class HostQuestions {
   private client: ControlClient | undefined;
 
@@ -122,13 +125,37 @@ export class HostQuestions {
     }
   }
 
+  /** The other resources matter too, since disks share file systems. But a worker that hangs must not hold up those that it does not have. */
+  private async dump(names: readonly string[]): Promise<{
+    readonly scopes: readonly (string | undefined)[];
+    readonly snapshots: readonly ResourceSnapshot[];
+  }> {
+    const { client } = this;
+    try {
+      const patience = names.length > 0 ? PATIENCE_WITH_OTHERS : PATIENCE;
+      return { scopes: [undefined], snapshots: (await client?.dump(undefined, patience)) ?? [] };
+    } catch (error) {
+      if (!client || names.length === 0 || !(error instanceof ControlError) || error.kind !== 'timeout')
+        throw error;
+      const dumps = await Promise.all(names.map((name) => client.dump(name, PATIENCE)));
+      return { scopes: names, snapshots: dumps.flat() };
+    }
+  }
+
   /** Of the resources with these names that it knows, or of all; without their journals. Throws ControlError. */
   async states(names: readonly string[] = []): Promise<readonly NodeState[]> {
     const { env, name: host, drbdmeta } = this.host;
     if (this.client?.usable !== true) this.client = await reach(env);
-    const running = new Map((await this.client?.dump(undefined, PATIENCE))?.map((one) => [one.name, one]));
-    const facts = new Map((await this.ask((client) => client.facts()))?.map((one) => [one.name, one]));
-    const openers = byResource((await this.ask((client) => client.openers())) ?? []);
+    const { scopes, snapshots } = await this.dump(names);
+    const running = new Map(snapshots.map((one) => [one.name, one]));
+    const askEach = async <T>(
+      question: (client: ControlClient, scope?: string) => Promise<readonly T[]>,
+    ): Promise<T[]> =>
+      (await this.ask((client) => Promise.all(scopes.map((scope) => question(client, scope)))))?.flat() ?? [];
+    const facts = new Map(
+      (await askEach((client, scope) => client.facts(scope))).map((one) => [one.name, one]),
+    );
+    const openers = byResource(await askEach((client, scope) => client.openers(scope)));
     const loaded = this.host.load?.();
     const [configured, syntaxError] = [configuredResources(loaded), loaded && syntaxErrorIn(loaded)];
     const space = drbdmeta && spaceOf([...running.values()], configured, [...facts.values()]);

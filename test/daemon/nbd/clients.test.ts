@@ -15,11 +15,11 @@ import { MemoryDevice } from './memory-device';
 import { clientFlags, goOption } from './nbd-session';
 
 test('the last descriptors are not for clients, where there are enough to share', () => {
-  expect(roomAfter(100, 1024)).toEqual({ limit: 1024, scarce: false, reserved: false });
-  expect(roomAfter(959, 1024)).toMatchObject({ scarce: true, reserved: false });
-  expect(roomAfter(960, 1024)).toMatchObject({ scarce: true, reserved: true });
-  expect(roomAfter(38, 40)).toMatchObject({ scarce: false, reserved: false });
-  expect(roomAfter(39, 40)).toMatchObject({ scarce: true, reserved: false });
+  expect(roomAfter(100, 'user', 1024)).toEqual({ limit: 1024, scarce: false, reserved: false });
+  expect(roomAfter(959, 'user', 1024)).toMatchObject({ scarce: true, reserved: false });
+  expect(roomAfter(960, 'user', 1024)).toMatchObject({ scarce: true, reserved: true });
+  expect(roomAfter(38, 'user', 40)).toMatchObject({ scarce: false, reserved: false });
+  expect(roomAfter(39, 'user', 40)).toMatchObject({ scarce: true, reserved: false });
 });
 
 test('a client is known by its own process, and waits for the device as long as that takes', async () => {
