@@ -44,7 +44,7 @@ onMachine('Debian 13', () => {
     const during = await hosts.inRoot(
       `dpkg -i /udrbd.deb >&2; drbdadm --version; ${states}; udrbd --version`,
     );
-    expect(during).toMatch(/DRBD_KERNEL_VERSION=9\.3\.3\n[^]*\nenabled\ndisabled\n[\d.]+\n$/);
+    expect(during).toMatch(/DRBD_KERNEL_VERSION=9\.3\.5\n[^]*\nenabled\ndisabled\n[\d.]+\n$/);
     expect(await hosts.inRoot('dpkg --purge udrbd >&2; drbdadm --version; ls -l /usr/sbin/drbd*')).toBe(
       before,
     );
@@ -77,7 +77,7 @@ onMachine('Debian 13', () => {
       kill $(cat /run/udrbd/drbdd.pid); while [ -e /run/udrbd/drbdd.pid ]; do sleep 0.1; done
       systemctl start drbdd corosync pacemaker`,
     );
-    for (const output of loaded) expect(output).toMatch(/^9\.3\.3\ndrbd +0 +0 *\n$/);
+    for (const output of loaded) expect(output).toMatch(/^9\.3\.5\ndrbd +0 +0 *\n$/);
     const first = await cluster.serving('the file system is mounted');
     await cluster.writeData(first);
 

@@ -3,9 +3,9 @@
  * Nobody repairs anything. After each round all links are connected, and the reader of `events2` on each node knows the node's state.
  * UDRBD_SOAK_SECONDS (240, of which this takes half) and UDRBD_SOAK_SEED say how long and which faults.
  */
+import fs from 'node:fs';
 import { labConfiguration, diskFiles } from '../../src/lab/lab-configuration';
 import { RandomStream } from '../../src/simulation/world/random-stream';
-import fs from 'node:fs';
 import { staleFacts } from '../drbdsetup/replayed-events';
 import { Cluster } from '../e2e/cluster';
 import { Relay } from '../e2e/relay';
@@ -28,8 +28,8 @@ async function startCluster(): Promise<Cluster> {
   // r2 has no secret.
   for (const name of ['r0', 'r1'])
     cluster.editConfig(
-      new RegExp(`resource "?${name}"? \\{`),
-      `$& net { cram-hmac-alg sha256; shared-secret "of-${name}"; }`,
+      new RegExp(`resource "?${name}"? \\{[^]*?net \\{`),
+      `$& cram-hmac-alg sha256; shared-secret "of-${name}";`,
     );
   for (const host of HOSTS) {
     for (const file of diskFiles(cluster.host(host).directory, shape))
