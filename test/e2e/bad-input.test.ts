@@ -64,18 +64,15 @@ test('a disk without meta-data is not attached', async () => {
   fs.renameSync(`${disk}.away`, disk);
 });
 
-test('a busy port: the connection says why, and keeps trying', async () => {
+test('a busy port: the log says so, and the node connects by itself', async () => {
   const { address, port } = cluster.host(0);
   await cluster.run(0, 'drbdadm', 'disconnect', 'r0');
   const squatter = net.createServer((socket) => socket.destroy());
   await new Promise<void>((resolve) => squatter.listen({ host: address, port }, resolve));
   await cluster.run(0, 'drbdadm', 'connect', 'r0');
-  const why = async () => (await cluster.ask(0, 'drbdadm', 'why', 'r0')).stdout.replaceAll(/\s+/g, ' ');
-  await until('it names the port', async () => (await why()).includes(`:${port} fails: the port is in use`));
-  expect(await cluster.run(0, 'drbdadm', 'cstate', 'r0')).toMatch(/Connecting/);
+  await cluster.untilLogged(0, /Failed to initiate connection, err=-98: .* the port is in use/);
   await new Promise((resolve) => squatter.close(resolve));
-  await until('it listens', async () => !(await why()).includes('cannot use its own address'));
-  expect(cluster.log(0)).toMatch(/Failed to initiate connection, err=-98/);
+  await until('it connects', async () => /^Connected/.test(await cluster.run(0, 'drbdadm', 'cstate', 'r0')));
 });
 
 test('control messages that are no messages: the sender is told and sent away, others are served', async () => {
