@@ -247,6 +247,8 @@ export class ManagedCluster extends Cluster<ManagedNode> {
     }
   }
   private readLog(node: ManagedNode, line: string): void {
+    if (line.includes('restored from') && !this.restores.hasHappened)
+      this.report('broken-invariant', `${node.letter} takes a disk for a restored one, and none was`);
     this.watcher?.logged(node, line);
     const { scatter, cold } = this.layout.load ?? DEFAULT_LOAD;
     const isTarget = line.includes('Began resync as SyncTarget') && !isAsynchronous(this.layout);

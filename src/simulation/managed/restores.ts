@@ -26,6 +26,7 @@ interface Snapshot {
 export class Restores {
   /** Something was restored or lost, and the cluster has not been healthy since. Until then its storage breaks the usual invariants. */
   isUnsettled = false;
+  hasHappened = false;
   private readonly snapshots = new Map<ManagedNode, Snapshot>();
   private readonly withOldVotes = new Set<ManagedNode>();
   /** By volume: the id of the last write that was issued, and of the last that was followed by calm. */
@@ -103,7 +104,7 @@ export class Restores {
       return false;
     if (node.alive) node.stop('power-lost');
     if (hasDisks && !isDispensable(node)) return true;
-    this.isUnsettled = true;
+    this.isUnsettled = this.hasHappened = true;
     if (hasDisks) {
       for (const [volume, bytes] of taken.disks.entries()) node.disks[volume]?.medium.writeNow(0, bytes);
       // It may resync any other disk before it is found out.
