@@ -191,7 +191,7 @@ test(
 
     await onEach(ALL, 'drbdadm down r0');
     await on('alpha', 'drbdadm wipe-md --force r0');
-    expect(DISKS.map((host) => fs.readdirSync(votesOf(host)))).toEqual([[], ['r0.0.vote']]);
+    expect(DISKS.map((host) => fs.readdirSync(votesOf(host)))).toEqual([[], ['r0.0.position', 'r0.0.vote']]);
     await onEach(DISKS, 'drbdadm create-md --force r0');
     await onEach(ALL, 'drbdadm up r0');
     await user.until('connection=Connected');
@@ -203,7 +203,9 @@ test(
     const before = fs.readFileSync(`${votesOf('alpha')}/r1.0.vote`, 'utf8');
     await on('beta', 'drbdadm down r0');
     await on('alpha', io('write', 5));
-    expect(fs.readdirSync(votesOf('alpha'))).toEqual(['r1.0.vote']);
+    expect(fs.readdirSync(votesOf('alpha')).filter((name) => !name.startsWith('r1.0.position'))).toEqual([
+      'r1.0.vote',
+    ]);
     expect(fs.readFileSync(`${votesOf('alpha')}/r1.0.vote`, 'utf8')).not.toBe(before);
   },
   LIMIT,

@@ -64,7 +64,10 @@ export type Standing = 'intact' | 'behind' | 'forked';
 
 export function standingOf(copy: Copy, other: Copy): Standing {
   if (isBelow(copy, positionIn(other.timeline, copy.currentUuid))) return 'behind';
-  if (copy.currentUuid === other.currentUuid) return 'intact';
+  // The other has gone on from this copy's UUID. A sync target may have heard of later ones, and ended its resync without them.
+  const ageOf = (uuid: bigint): number => other.timeline.findIndex((position) => position.uuid === uuid);
+  if (copy.currentUuid === other.currentUuid || ageOf(copy.currentUuid) > ageOf(other.currentUuid))
+    return 'intact';
   const isShared = ({ uuid }: Position): boolean => positionIn(other.timeline, uuid) !== undefined;
   // A UUID that was withdrawn unused stays in the timeline, ahead of the one under which the writes went on.
   const lastShared = [positionIn(copy.timeline, other.currentUuid), copy.timeline.find(isShared)];

@@ -1,5 +1,5 @@
 /** Restores and repairs in which one disk with all flushed writes survives, and nobody forces anything. */
-import { findingOn } from '../../simulation/on-layout';
+import { findingOn, tracedOn } from '../../simulation/on-layout';
 
 test.each([
   [
@@ -54,4 +54,14 @@ test.each([
   ],
 ])('%s', (_name, layout, steps) => {
   expect(findingOn(layout, 'promise data', steps)).toBeUndefined();
+});
+
+test('a disk that ends its resync with an older UUID than it has heard of is not taken for a restored one', () => {
+  const { finding, trace } = tracedOn(
+    'three-disks-client-io-error',
+    'promise data; slow-votes a 1100; slow-votes b 130; slow-votes c 110; stop-service; grow-all; detach b; attach b; start-service; down c; switch-over a',
+  );
+  expect(trace.filter((line) => line.includes('restored'))).toEqual([]);
+  // docs/internals/hard-histories.md
+  expect(finding).toBe('c keeps out-of-sync bits for a, d takes c for Outdated');
 });
