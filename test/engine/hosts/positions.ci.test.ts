@@ -322,7 +322,10 @@ describe('a connected peer that adds the volume later', () => {
 test('a step that was due when a peer was lost is made after the new current UUID, and so are later ones', () => {
   const cluster = new QuorumCluster({ disks: 3 });
   const [a, b, c] = cluster.named;
-  const confirmed = (): number => readSuperblock(placeOf(b)).diskRecord?.timeline[0]?.confirmed ?? 0;
+  const confirmed = (): number => {
+    const stored = readSuperblock(placeOf(b));
+    return 'defect' in stored ? 0 : (stored.diskRecord?.timeline[0]?.confirmed ?? 0);
+  };
   cluster.promote(a);
   cluster.write(a, 0, 1);
   cluster.write(a, 0, 2);
