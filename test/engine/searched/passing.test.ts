@@ -1119,7 +1119,7 @@ const HISTORIES = [
   [
     'Offer no resync between Outdated disks with the same UUID',
     'five-disks',
-    'luck 3; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; reaches a disk Outdated and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated and d disk Outdated and e disk Outdated; heal',
+    'luck 2; isolate a e; fail d; power-off c; heal c e,; wait, 0.18 ms; mend d,; wait; heal d e,; wait, 0.56 ms; heal b e,; wait, 0.18 ms; heal a b,; wait,; heal a c,; wait,; heal a d, 1000 ms; reaches a disk Outdated and a peer-disk b DUnknown and a peer-disk c DUnknown and a quorum no and b disk Outdated and d disk Outdated and e disk Outdated; heal',
   ],
   [
     'Offer the place of moved meta-data only after it is wiped',
