@@ -108,7 +108,7 @@ describe.each(cases)('%s', (_, layout, primary) => {
   test("the Primary's daemon crashes three times, and only writes in flight are resynced", () => {
     const [cluster, host] = writing(layout, primary);
     cluster.writePause = 0;
-    for (const moment of [300, 7, 1]) {
+    for (const moment of [300, 5, 1]) {
       cluster.world.run(moment);
       const began = cluster.world.now();
       cluster.expectResumed(cluster.crashDaemon(host)());
