@@ -62,6 +62,8 @@ function refusalsInLog({ cluster }: Joining, node: ClusterNode): string[] {
   return lines.filter((line) => about.test(line) && CAUSES.some(([inLog]) => inLog.test(line)));
 }
 
+const isOfThisRun = (line: string): boolean => Date.parse(line.split(' ')[0] ?? '') >= performance.timeOrigin;
+
 function refused(joining: Joining, node: ClusterNode): Absence {
   const [latest = ''] = refusalsInLog(joining, node);
   const cause = CAUSES.find(([inLog]) => inLog.test(latest))?.[1];
@@ -83,17 +85,17 @@ async function absenceOf(joining: Joining, node: ClusterNode): Promise<Absence |
     };
     return peerOf(await stateWhen(joining.cluster.name, isSettled, ms), node);
   };
-  const earlier = new Set(refusalsInLog(joining, node));
+  const refusals = (): number => refusalsInLog(joining, node).filter(isOfThisRun).length;
   // The daemon never stops trying, and one refusal may be a damaged packet.
-  const isRefused = (): boolean =>
-    refusalsInLog(joining, node).filter((line) => !earlier.has(line)).length > 1;
+  const isRefused = (): boolean => refusals() > 1;
   let peer = await settled(SHORT);
   if (peer?.isConnected === false && !peer.isStandAlone) {
     const code = await tryToConnect(joining.me.address, node.address, node.port);
     if (code !== undefined) {
-      // A node closes its port as soon as it has sockets to all of its peers.
+      // A node closes its port as soon as it has sockets to all of its peers, and in the pause after a refusal.
       peer = await settled(SHORT / 4);
-      if (peer?.isReached === false && !peer.isStandAlone) return unreachable(joining, node, code);
+      if (peer?.isReached === false && !peer.isStandAlone && refusals() === 0)
+        return unreachable(joining, node, code);
     }
     for (
       let waited = 0;
