@@ -42,3 +42,37 @@ test('the plan keeps the other side, and says why', async () => {
     await cluster.destroy();
   }
 });
+
+test('a side whose bitmap describes another copy of the disk is not said to have changed nothing', async () => {
+  const cluster = await Cluster.ready(2);
+  const alpha = cluster.host(0).disk;
+  const run = (host: number, script: string) => cluster.run(host, 'sh', '-ec', script);
+  const writeAlone = async (host: number): Promise<void> => {
+    await run(host, 'drbdadm primary r0');
+    await cluster.write(host, host * 4096, block(1 + host));
+    await run(host, 'drbdadm secondary r0');
+  };
+  try {
+    await run(0, 'drbdadm down r0');
+    const older = fs.readFileSync(alpha);
+    await run(0, 'drbdadm adjust --skip-net r0');
+    await writeAlone(0);
+    await run(0, 'drbdadm down r0');
+    const newer = fs.readFileSync(alpha);
+    await writeAlone(1);
+    fs.writeFileSync(alpha, older);
+    await run(0, 'drbdadm up r0');
+    await cluster.untilDisks(1, 'UpToDate/UpToDate');
+    await run(0, 'drbdadm down r0');
+    fs.writeFileSync(alpha, newer);
+    await run(0, 'drbdadm up r0');
+    await cluster.untilLogged(1, /Split-Brain detected but unresolved/);
+    const { stdout } = await cluster.ask(0, 'drbdadm', 'why', '--cluster', '--keep', 'alpha', 'r0');
+    expect(stdout.replaceAll(/\s+/g, ' ')).toContain('on beta that alpha lacks (their amount is not known');
+    expect((await cluster.ask(0, 'drbdadm', 'why', '--cluster', 'r0')).stdout).not.toMatch(
+      /changed\s+nothing/,
+    );
+  } finally {
+    await cluster.destroy();
+  }
+});

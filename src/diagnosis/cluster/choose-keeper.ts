@@ -6,6 +6,7 @@ import {
   changedOn,
   type ClusterView,
   connectionTo,
+  isChangeUnknown,
   isPrimary,
   isSuspended,
   wasRestored,
@@ -66,6 +67,8 @@ export function chooseKeeper(view: ClusterView): Choice | undefined {
       0,
       ...view.others(host).map((other) => (view.haveDiverged(host, other) ? changedOn(host, other) : 0)),
     );
+  const mayHaveChanged = (host: HostState): boolean =>
+    view.others(host).some((other) => view.haveDiverged(host, other) && isChangeUnknown(host, other));
   const criteria: readonly (readonly [string, (host: HostState) => number | boolean])[] = [
     [
       'its disk is consistent',
@@ -75,7 +78,7 @@ export function chooseKeeper(view: ClusterView): Choice | undefined {
       'the other side was restored from a snapshot',
       (host) => !view.others(host).some((other) => wasRestored(host, other)),
     ],
-    ['the other side has changed nothing', (host) => changed(host) > 0],
+    ['the other side has changed nothing', (host) => changed(host) > 0 || mayHaveChanged(host)],
     ['it has quorum', ({ resource }) => resource?.devices.every(({ info }) => info.hasQuorum) === true],
     ['a Primary is using it', serves],
     // After a forced fail-over the old Primary has its whole activity log out of sync, and may have more hosts.

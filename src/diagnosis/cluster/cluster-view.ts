@@ -30,6 +30,13 @@ export function changedOn(host: HostState, peer: HostState): number {
   return connection === undefined ? 0 : changedHere(connection);
 }
 
+/** No bit records what the host wrote while it took the peer for in sync, as before that peer was restored from a snapshot. */
+export const isChangeUnknown = (host: HostState, peer: HostState): boolean =>
+  changedOn(host, peer) === 0 &&
+  (connectionTo(host, peer)?.peerDevices ?? []).every(
+    ({ statistics }) => !/[^0]/.test(statistics?.bitmapUuid ?? ''),
+  );
+
 export function refusalBetween(host: HostState, peer: HostState): ReturnType<typeof connectionRefusal> {
   const [subject, connection] = [caseOf(host), connectionTo(host, peer)];
   return subject === undefined || connection === undefined

@@ -11,6 +11,7 @@ import { saveHosts } from '../save-first';
 import {
   areConnected,
   changedOn,
+  isChangeUnknown,
   type ClusterView,
   connectionTo,
   detachedVolumes,
@@ -138,8 +139,12 @@ export const losersTo = (view: ClusterView, keeper: HostState): readonly HostSta
     .others(keeper)
     .filter((host) => view.haveDiverged(host, keeper) || view.volumesWhere(host, keeper, 'newer').length > 0);
 
-const lostWrites = (loser: HostState, keeper: HostState): string =>
-  `all writes on ${loser.host} that ${keeper.host} lacks (${sizeText(changedOn(loser, keeper))} are out of sync)`;
+function lostWrites(loser: HostState, keeper: HostState): string {
+  const amount = isChangeUnknown(loser, keeper)
+    ? `their amount is not known; check first that the disk of ${keeper.host} was not restored from a snapshot`
+    : `${sizeText(changedOn(loser, keeper))} are out of sync`;
+  return `all writes on ${loser.host} that ${keeper.host} lacks (${amount})`;
+}
 
 /** It connects to all that have the keeper's data: the flag would reverse a resync to a host that is merely older. */
 function overwrite(
