@@ -31,13 +31,13 @@ export function connectionRefusalWords(refusal: ConnectionRefusal, host: string,
     case 'tls':
       return {
         words: `the hosts do not agree on encryption (${refusal.text})`,
-        first: `check the option tls, the certificates and the clocks on ${host} and ${peer}`,
+        first: `give ${host} and ${peer} the same shared-secret; with the option tls, check the certificates and the clocks`,
       };
     case 'clear-text':
       return {
         title: `${peer} no longer encrypts`,
         words: `${peer} has encrypted with the shared-secret and now does not, so it has no shared-secret, runs a kernel module or udrbd 0.2, or is not ${peer}`,
-        first: `if you have changed ${peer} that way, run 'udrbd allow-clear-text ${refusal.resource} ${refusal.nodeId}' on ${host}`,
+        first: `give ${peer} the shared-secret again; or, if it is to run a kernel module or have no secret, run 'udrbd allow-clear-text ${refusal.resource} ${refusal.nodeId}' on ${host}`,
       };
     case 'protocol-version':
       return {
