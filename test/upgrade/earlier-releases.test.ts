@@ -160,7 +160,7 @@ onMachine.each(MIXED)(
 const restart = (lab: DeviceLab, host: string, programs: string): Promise<string> =>
   lab.sh(`set -e; on ${host} drbdadm down r0; pid=$(cat lab/${host}/run/drbdd.pid); kill $pid
     while grep -qs '^State:.[^Z]' /proc/$pid/status; do sleep 0.1; done
-    on ${host} "${programs}/drbdadm" up r0; ${IN_SYNC}`);
+    on ${host} "${programs}/drbdadm" up r0; "${bin}/udrbd" ${IN_SYNC}`);
 
 onMachine(
   `after ${WITHOUT_TRACKING} has had the disk, the next incremental backup is a full one`,
