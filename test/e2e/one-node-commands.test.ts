@@ -21,6 +21,7 @@ const differences = new Map([
   ['wait-connect-connection r0 1 --wfc-timeout=1', 'the same'],
   ['wait-sync-volume r0 1 0 --wfc-timeout=1', 'the same'],
   ['wait-sync-resource r9', 'a wait for an unknown resource fails (docs/differences.md)'],
+  ['forget-peer r0 3', 'it warns of an unknown peer (docs/differences.md)'],
 ]);
 
 interface Case {
