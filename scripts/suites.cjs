@@ -70,7 +70,7 @@ const first = (minutes) => ({ lane: 'first', minutes });
 const second = (minutes) => ({ lane: 'second', minutes });
 const clockless = (minutes) => ({ ...second(minutes), niceness: 10 });
 
-// Each lane keeps this order. In CI, `clockless` runs all the time, `slow` first, then `apart` (one processor, no loop device) and `rest`.
+// Each lane keeps this order. In CI, `slow` is followed by `rest`, and meanwhile `clockless` by `apart` (one processor, no loop device).
 // prettier-ignore
 const suites = {
   check: { what: 'lint, types, module boundaries, unused code, links', ...node('scripts/check.cjs', passed('checks')), ci: 'test' },
