@@ -64,7 +64,7 @@ export type Standing = 'intact' | 'behind' | 'forked';
 
 export function standingOf(copy: Copy, other: Copy): Standing {
   if (isBelow(copy, positionIn(other.timeline, copy.currentUuid))) return 'behind';
-  // The other has gone on from this copy's UUID. A sync target may have heard of later ones, and ended its resync without them.
+  // The copy's UUID is an older one of the other. A sync target may have heard of later ones, and ended its resync without them.
   const ageOf = (uuid: bigint): number => other.timeline.findIndex((position) => position.uuid === uuid);
   if (copy.currentUuid === other.currentUuid || ageOf(copy.currentUuid) > ageOf(other.currentUuid))
     return 'intact';
