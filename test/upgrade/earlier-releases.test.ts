@@ -196,7 +196,7 @@ onMachine.each([WITH_BACKUPS, VERSION_0_2, LAST_RELEASE])('the backups of %s res
         each('put r0/$v piped$v'),
       ]) {
         await lab.sh(`${fill(0)} && ${fill(1)}`);
-        await lab.untilSays('on alpha drbdsetup status --verbose', /^(?![^]*open:yes)[^]*open:no/);
+        await lab.untilSays('on alpha "$NEW/drbdsetup" status --verbose', /^(?![^]*open:yes)[^]*open:no/);
         await lab.sh(`set -e; cd ${name}; put() { on alpha ${program} restore --yes "$@"; }; ${restore}`);
         expect(await lab.sh(sums)).toBe(expected);
       }
